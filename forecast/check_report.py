@@ -20,7 +20,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import matches
-from hooks.rotation.policy.findings import findings, policy_findings, short_lead
+from hooks.rotation.policy.feasibility import short_lead
+from hooks.rotation.policy.findings import findings, policy_findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, compute_schedule
 from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings

@@ -21,7 +21,8 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import is_due, is_requested
+from hooks.rotation.policy.ahead import is_ahead
+from hooks.rotation.policy.due import is_requested
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.windows import open_occurrence
 
@@ -116,8 +117,7 @@ def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datet
     if policy is None:
         return ""
     schedule = compute_schedule(policy, pool, started)
-    old_enough = is_due(policy, pool, replace(claim, drifted=False), schedule, started)
-    return "Ahead" if policy.rotate_ahead and not old_enough else "Age"
+    return "Ahead" if is_ahead(policy, pool, claim, schedule, started) else "Age"
 
 
 def merge_attempts(known: Iterable[Attempt], newer: Iterable[Attempt]) -> tuple[Attempt, ...]:

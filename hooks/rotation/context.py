@@ -23,9 +23,9 @@ from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.checks.start import pool_blocker, start_blocker
-from hooks.rotation.cleanup.orphans import OrphanCleanup, plan_orphan_cleanup
+from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import Mode
@@ -40,7 +40,6 @@ from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule, max_pre_pull_time
 from hooks.rotation.state.lanes import other_rotating_claims
-from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
@@ -122,20 +121,13 @@ class View:
         """
         return next((node for node in self.obs.nodes if node.name == name), None)
 
-    def marked_nodes(self, claim: str) -> tuple[str, ...]:
-        """Return the names of the Nodes that are labeled as part of the given NodeClaim's rotation."""
-        # Only the Nodes in the sync request are considered.
-        return tuple(
-            node.name for node in self.obs.nodes if node.marked and marked_for(node, claim)
-        )
-
     def claim_of(self, host: Node) -> Claim | None:
         """Return the NodeClaim of the Node ``host``, or None if the sync request does not contain it."""
         owner = self.claim_named(host.owner_claim)
         return owner or next((c for c in self.obs.claims if c.node_name == host.name), None)
 
     @lazy
-    def strays(self) -> OrphanCleanup:
+    def strays(self) -> Upkeep:
         """The API requests that clean up Nodes and NodeClaims after rotations that no longer exist.
 
         For example, a request uncordons a Node that an interrupted rotation left cordoned.

@@ -29,7 +29,12 @@ from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.reports.pool_warnings import pool_warning_events
 from hooks.rotation.reports.request_completed import with_request_completed_event
-from hooks.rotation.state.annotations import clear_idle_lanes, clear_rotation, with_lane_keys
+from hooks.rotation.state.annotations import (
+    Changes,
+    clear_idle_lanes,
+    clear_rotation,
+    with_lane_keys,
+)
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
@@ -346,29 +351,24 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     # The last decision of a sync also includes the work for the whole NodePool: it removes orphaned
     # annotations and labels, and adds the NodePool's log lines, Events and gauge values.
     decision = with_request_completed_event(obs, decision)
-    pool_changes = (
-        {}
-        if obs.pool.deleting
-        else clear_idle_lanes(obs.pool.lanes, view.governance.policy, obs.now)
-    )
-    if decision.awaited != obs.pool.awaited and not obs.pool.deleting:
-        pool_changes[names.AWAITED] = decision.awaited
-    orphans, (lines, events), short_lead = (
-        view.strays,
-        report_invalid_annotations(obs),
-        claims_with_short_lead(view),
-    )
+    pool_changes: Changes = {}
+    if not obs.pool.deleting:
+        pool_changes = clear_idle_lanes(obs.pool.lanes, view.governance.policy, obs.now)
+        if decision.awaited != obs.pool.awaited:
+            pool_changes[names.AWAITED] = decision.awaited
+    orphans, invalid = view.strays, report_invalid_annotations(obs)
+    short_lead = claims_with_short_lead(view)
     upkeep = _upkeep(view, decision) + review_closed_nodes(view, decision)
     return replace(
         decision,
         annotations=pool_changes | _merge_annotations(decision, upkeep),
         writes=orphans.writes + decision.writes + upkeep.writes,
         resync_after=min(decision.resync_after, upkeep.resync_after),
-        reports=lines + orphans.reports + decision.reports + upkeep.reports,
+        reports=invalid.reports + orphans.reports + decision.reports + upkeep.reports,
         events=(
             *decision.events,
             *upkeep.events,
-            *events,
+            *invalid.events,
             *pool_warning_events(view, decision, short_lead),
         ),
         examined={**decision.examined, **upkeep.examined},

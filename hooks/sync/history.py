@@ -26,7 +26,7 @@ from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.reports.events import event_name, pool_event
+from hooks.rotation.reports.events import event_about, event_name
 from hooks.sync.pool_history import Clients, PoolHistory
 
 Connect: TypeAlias = Callable[[float], tuple[Api, HistoryApi]]
@@ -241,7 +241,7 @@ class HistoryWriter:
         )
         structlog.get_logger().warning("history unavailable", problem=note)
         name = event_name(names.HISTORY_UNAVAILABLE, now.date().isoformat())
-        event = pool_event(self._governed, name, names.HISTORY_UNAVAILABLE, note, now)
+        event = event_about(self._governed, name, names.HISTORY_UNAVAILABLE, note, now)
         with suppress(ClusterError):
             clients.api.create_event(names.EVENT_NAMESPACE, event_body(event))
 

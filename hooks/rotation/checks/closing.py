@@ -28,7 +28,7 @@ from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
-from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 from hooks.rotation.successor.taints import first_untolerated_taint
 
@@ -71,13 +71,11 @@ def is_at_limits(pool: Pool, node: Node) -> bool:
 
 def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
-    node = candidate.node
+    node, name = candidate.node, candidate.claim.name
     if is_at_limits(candidate.situation.pool, node):
         return ClosingCheck(AT_LIMITS)
     rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs))
-    is_rotating = any(
-        lane.anchor == candidate.claim.name for lane in candidate.situation.pool.lanes
-    )
+    is_rotating = candidate.situation.pool.lane_of(name).anchor == name
     obstacle = "" if is_rotating else _rotation_obstacle(rest, jobs)
     if obstacle:
         return ClosingCheck(obstacle)
@@ -158,10 +156,8 @@ def _stranded_pod(candidate: Candidate) -> str:
     for template in candidate.reader.daemon_sets():
         if (
             (template.namespace, template.controller_name) not in present
-            and not template.deleting
             and first_untolerated_taint(template, _TAINT)
-            and not first_untolerated_taint(template, other_taints)
-            and all(constraint.is_met(node) for constraint in node_constraints_of(template, node))
+            and daemon_runs_on(template, node, other_taints)
         ):
             return f"DaemonSet {template.key} needs to start its Pod on the node"
     return ""

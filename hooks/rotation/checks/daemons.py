@@ -8,8 +8,7 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.successor.pod_constraints import node_constraints_of
-from hooks.rotation.successor.taints import first_untolerated_taint
+from hooks.rotation.successor.pod_constraints import daemon_runs_on
 
 
 def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
@@ -46,9 +45,4 @@ def _belongs_on(reader: Reader, pod: Pod, host: Node) -> bool:
     # The Pod's own node affinity names its node, so the DaemonSet's template has to be read.
     is_daemon_set = pod.controller_kind == "DaemonSet"
     template = reader.daemon_set(pod.namespace, pod.controller_name) if is_daemon_set else None
-    return (
-        template is not None
-        and not template.deleting
-        and first_untolerated_taint(template, host.taints) is None
-        and all(constraint.is_met(host) for constraint in node_constraints_of(template, host))
-    )
+    return template is not None and daemon_runs_on(template, host, host.taints)

@@ -25,7 +25,7 @@ from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_ove
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim
@@ -33,7 +33,6 @@ from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.state.workloads import (
-    WorkloadReservation,
     find_overlapping_reservation,
     reservations_of_others,
     workloads_on,
@@ -104,10 +103,12 @@ def find_reason_to_wait(
     Examples are another rotation that goes first, and a degraded workload. An attempt that times out for
     such a reason is postponed, and does not count as a failure.
     """
-    reservation = blocking_reservation(reader, pool, claim, write.policies, write.now)
-    if reservation is not None:
-        return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     safety, lane = write.policy.safety, pool.lane_of(claim.name)
+    reservations = reservations_of_others(reader, pool, lane, write.policies, write.now)
+    if blocking := [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]:
+        reservation = find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
+        if reservation is not None:
+            return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     canary = canary_ahead(reader, pool, lane) if safety.enforce else None
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))
@@ -115,29 +116,6 @@ def find_reason_to_wait(
     last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, write.now)
     hazard = blocking_hazard(hazards, safety, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
-
-
-def blocking_reservation(
-    reader: Reader,
-    pool: Pool,
-    claim: Claim,
-    policies: tuple[Policy | InvalidPolicy, ...],
-    now: datetime,
-) -> WorkloadReservation | None:
-    """Return the NodePool and workloads of another rotation that blocks the drain of ``claim``, or None.
-
-    Two rotations must take turns if their old nodes run Pods of the same workload, such as a Deployment.
-    """
-    lane = pool.lane_of(claim.name)
-    reservations = reservations_of_others(reader, pool, lane, policies, now)
-    # Another rotation blocks if it is evicting Pods of a workload on this Node, is about to evict them, or
-    # has just evicted them.
-    blocking = [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]
-    return (
-        find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
-        if blocking
-        else None
-    )
 
 
 def _check_successor_node(

@@ -73,7 +73,8 @@ def blocker_for_unscheduled(
     # Pods that are tied to one node, such as DaemonSet Pods, do not count.
     missing = (
         PendingReplacement(
-            f"The rotation waits, because Pod {p.key} is not scheduled yet", _created_at(p, now)
+            f"The rotation waits, because Pod {p.key} is not scheduled yet",
+            p.created if isinstance(p.created, datetime) else now,
         )
         for p in reschedulable_pods(sorted(pods, key=lambda pod: pod.key))
         if workloads_of((p,), ()) & workloads
@@ -121,7 +122,3 @@ def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[P
             f"its {pool.replicas} nodes",
             ended,
         )
-
-
-def _created_at(pod: Pod, default: datetime) -> datetime:
-    return pod.created if isinstance(pod.created, datetime) else default

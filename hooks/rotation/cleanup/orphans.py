@@ -7,9 +7,8 @@ that is still annotated as being rotated is marked as failed.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 
-from hooks.rotation.model.decision import LogLine
+from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
@@ -32,15 +31,7 @@ def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
     return not any(lane.is_rotating(claim.name, claim.uid) for lane in lanes)
 
 
-@dataclass(frozen=True, slots=True)
-class OrphanCleanup:
-    """The Node and NodeClaim patches that clean up after rotations that no longer exist, and lines to log."""
-
-    writes: tuple[Write, ...] = ()
-    reports: tuple[LogLine, ...] = ()
-
-
-def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
+def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     """Return the patches and log lines that clean up after rotations that the NodePool no longer records.
 
     The patches remove noderotation's annotations and labels from Nodes, and mark NodeClaims as failed.
@@ -50,12 +41,12 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
         claim for claim in obs.claims if claim.state and is_orphaned_claim(claim, obs.pool.lanes)
     ]
     if not nodes and not claims:
-        return OrphanCleanup()
+        return Upkeep()
     # The objects come from Metacontroller's request, which may be stale. Read the NodePool from the API
     # server to confirm that the rotation no longer exists.
     current_pool = reader.pool(obs.pool.name)
     if current_pool is None:
-        return OrphanCleanup()
+        return Upkeep()
     writes: list[Write] = [
         UnprotectNode(node.name, node.surge_for or "")
         for node in nodes
@@ -66,7 +57,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> OrphanCleanup:
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.
-    return OrphanCleanup(tuple(writes), tuple(_orphaned_claim_report(claim) for claim in orphaned))
+    return Upkeep(writes=tuple(writes), reports=tuple(map(_orphaned_claim_report, orphaned)))
 
 
 def _has_orphaned_markers(pool: Pool, node: Node) -> bool:

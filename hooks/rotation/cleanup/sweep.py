@@ -16,6 +16,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.annotations import ATTEMPT_KEYS
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import label_value
@@ -39,14 +40,10 @@ POOL_KEYS: Final = (
 # The retry backoff state is included, because it has no use after noderotation is uninstalled.
 CLAIM_KEYS: Final = (
     names.STATE,
-    names.STARTED_AT,
     names.FAILED_AT,
     names.RETRY_COUNT,
     names.OTHER_FAILURES,
-    names.FROZEN_ATTEMPT,
-    names.WAITED_ATTEMPT,
-    names.SURGE_CLAIM,
-    names.PRE_PULL,
+    *ATTEMPT_KEYS,
     names.DUE,
 )
 """The annotations that noderotation writes on NodeClaims."""

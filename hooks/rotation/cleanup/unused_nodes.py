@@ -22,6 +22,7 @@ from hooks.rotation.model.writes import DeleteUnusedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.successor import placeholder
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
 _MAX_EXTRA_NODES: Final = 5
@@ -83,7 +84,8 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     # that the rotation failed, because the timeout comes from the hook request, which could be forged. The
     # Pod is deleted only when Metacontroller applies a hook response, so its absence shows that the
     # rotation is really being rolled back.
-    if _placeholder_exists(reader, write):
+    pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
+    if pod is not None and not pod.deleting:
         return None
     candidate = reader.claim(write.claim)
     if candidate is None or candidate.uid != write.uid or candidate.state is not ClaimState.PENDING:
@@ -100,16 +102,8 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     unused = _find_unused_claim(reader, write, pool, candidate)
     if unused is None or unused.pool != write.pool or unused.deleting:
         return None
-    return unused if _is_empty(reader, unused, candidate) else None
-
-
-def _placeholder_exists(reader: Reader, write: DeleteUnusedClaim) -> bool:
-    """Return whether the Pod that reserves capacity on the rotation's new node exists.
-
-    A terminating Pod counts as gone.
-    """
-    pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
-    return pod is not None and not pod.deleting
+    pods = reader.pods_on(unused.node_name) if unused.node_name else ()
+    return unused if all(_is_disposable(pod, candidate) for pod in pods) else None
 
 
 def _find_unused_claim(
@@ -190,15 +184,8 @@ def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Cl
     return waited and (tainted or not claim.initialized)
 
 
-def _is_empty(reader: Reader, unused: Claim, candidate: Claim) -> bool:
-    if not unused.node_name:
-        return True
-    pods = reader.pods_on(unused.node_name)
-    return all(_is_disposable(pod, candidate) for pod in pods)
-
-
 def _is_disposable(pod: Pod, candidate: Claim) -> bool:
-    finished = pod.phase in {"Succeeded", "Failed"}
+    finished = pod.phase in FINISHED_PHASES
     own_names = (
         placeholder.placeholder_name_for(candidate.name),
         pre_pull_name_for(candidate.name),

@@ -39,7 +39,7 @@ _FLAG_UNITS: Final[Mapping[str, int]] = MappingProxyType({**_GO_UNITS, "d": 86_4
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
 _MAX_TIME: Final = datetime.max.replace(tzinfo=UTC)
 
-_COMPONENT: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
+_COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
 _ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
 _RFC3339: Final = re.compile(
     r"([0-9]{4}-[0-9]{2}-[0-9]{2})[Tt]([0-9]{2}:[0-9]{2}:[0-9]{2})(?:\.([0-9]+))?"
@@ -47,13 +47,13 @@ _RFC3339: Final = re.compile(
 )
 
 
+@lru_cache(maxsize=1024)
 def parse_duration(text: str) -> timedelta:
     """Parse a Go duration such as ``1h17m`` or ``1.5s``, truncated to whole microseconds.
 
     Raise :class:`ValueError` with a message for the user if the text is invalid, too long or out of range.
     """
-    _check_length(text)
-    return _parse_go(text)
+    return _parse(text, _GO_UNITS)
 
 
 def parse_flag_duration(text: str) -> timedelta:
@@ -61,7 +61,6 @@ def parse_flag_duration(text: str) -> timedelta:
 
     Raise :class:`ValueError` if the text is invalid, too long or out of range.
     """
-    _check_length(text)
     return _parse(text, _FLAG_UNITS)
 
 
@@ -152,47 +151,29 @@ def elapsed(since: datetime, now: datetime) -> timedelta:
     return timedelta(seconds=max(int((now - since).total_seconds()), 0))
 
 
-def _check_length(text: str) -> None:
+def _parse(text: str, units: Mapping[str, int]) -> timedelta:
     # The length is checked before parsing, because malicious input may be megabytes long.
     if len(text) > _MAX_TEXT_LENGTH:
         message = (
             f"the duration has {len(text)} characters, but at most {_MAX_TEXT_LENGTH} are allowed"
         )
         raise ValueError(message)
-
-
-@lru_cache(maxsize=1024)
-def _parse_go(text: str) -> timedelta:
-    return _parse(text, _GO_UNITS)
-
-
-def _parse(text: str, units: Mapping[str, int]) -> timedelta:
     sign, body = (text[0], text[1:]) if text[:1] in {"-", "+"} else ("", text)
     if body == "0":
         return ZERO
     if not body:
         message = f"{text!r} is not a duration such as 15m or 1h30m"
         raise ValueError(message)
-    nanos, position = 0, 0
-    while position < len(body):
-        amount, position = _parse_component(text, body, position, units)
-        nanos += amount
+    nanos = sum(_parse_component(text, part, units) for part in _COMPONENT.finditer(body))
     if nanos > _MAX_NANOSECONDS:
         message = f"the duration {text!r} is longer than the maximum of about 292 years"
         raise ValueError(message)
     return timedelta(microseconds=nanos // 1000) * (-1 if sign == "-" else 1)
 
 
-def _parse_component(
-    text: str, body: str, position: int, units: Mapping[str, int]
-) -> tuple[int, int]:
-    """Parse the number and unit at ``position`` in ``body``, such as the ``17m`` in ``1h17m``.
-
-    Return their value in nanoseconds and the position after the unit. ``body`` is the duration without its
-    sign, and ``text`` is the original input, which error messages quote.
-    """
-    match = _COMPONENT.match(body, position)
-    whole, fraction, unit = match.groups() if match else ("", "", "")
+def _parse_component(text: str, part: re.Match[str], units: Mapping[str, int]) -> int:
+    """Return the nanoseconds of one number and unit of ``text``, such as the ``17m`` in ``1h17m``."""
+    whole, fraction, unit = part.groups()
     if not whole and not fraction:
         message = f"{text!r} is not a duration such as 15m or 1h30m"
         raise ValueError(message)
@@ -204,9 +185,7 @@ def _parse_component(
         raise ValueError(message)
     unit_nanos = units[unit]
     fraction_nanos = int(fraction) * unit_nanos // 10 ** len(fraction) if fraction else 0
-    return int(whole or "0") * unit_nanos + fraction_nanos, position + len(
-        match.group()
-    ) if match else position
+    return int(whole or "0") * unit_nanos + fraction_nanos
 
 
 def _unit_names(units: Mapping[str, int]) -> list[str]:

@@ -23,6 +23,7 @@ from hooks.rotation.policy.windows import (
     Occurrence,
     Windows,
     is_continuous,
+    merge_periods,
     occurrences,
     split_long_occurrences,
 )
@@ -50,7 +51,7 @@ class Chances:
         """Return how many maintenance windows let a rotation start between ``after`` and ``until``."""
         # A window that is already open at `after` counts. A window that has not been open for a minute by
         # `until` does not count.
-        return max(0, self.count_usable_by(until) - self.count_ended_by(after))
+        return max(0, self.count_usable_by(until) - bisect_right(self.ends, after))
 
     def count_usable_by(self, until: datetime) -> int:
         """Return how many maintenance windows open in time to start a rotation by ``until``.
@@ -60,10 +61,6 @@ class Chances:
         # The number also identifies the last of those windows. Callers use the number to group the
         # NodeClaims that have the same last window in which to start rotating.
         return bisect_right(self.usable_from, until)
-
-    def count_ended_by(self, at: datetime) -> int:
-        """Return how many maintenance windows have stopped allowing new rotations by the time ``at``."""
-        return bisect_right(self.ends, at)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
         """Return the time from which only ``wanted`` maintenance windows remain before ``until``.
@@ -92,7 +89,7 @@ def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     For a policy whose windows are open all the time, use :func:`time_outside_exclusions` instead.
     """
     # The timeline covers more than was asked for: from the midnight before `after` to at least `until`.
-    day = _midnight(after)
+    day = after.replace(hour=0, minute=0, second=0, microsecond=0)
     horizons = max(1, -(-(until - day) // HORIZON))
     # Windows that the policy's exclusions block are left out.
     return _cached_chances(policy.windows, policy.exclusions, day, horizons)
@@ -136,16 +133,7 @@ def time_outside_exclusions(exclusions: Exclusions, after: datetime, until: date
 @lru_cache(maxsize=256)
 def merge_exclusions(exclusions: Exclusions) -> tuple[Occurrence, ...]:
     """Return the given no-rotation periods in order of time, with overlapping or adjacent periods merged."""
-    spans: list[Occurrence] = []
-    for exclusion in sorted(exclusions, key=lambda exclusion: (exclusion.start, exclusion.end)):
-        # Drop empty periods.
-        if exclusion.start >= exclusion.end:
-            continue
-        if spans and exclusion.start <= spans[-1].end:
-            spans[-1] = Occurrence(spans[-1].start, max(spans[-1].end, exclusion.end))
-        else:
-            spans.append(Occurrence(exclusion.start, exclusion.end))
-    return tuple(spans)
+    return merge_periods(Occurrence(e.start, e.end) for e in exclusions if e.start < e.end)
 
 
 def _open_time_runs_short_at(
@@ -166,10 +154,6 @@ def _open_time_runs_short_at(
             return part.end - wanted + timedelta.resolution
         wanted -= length
     return None
-
-
-def _midnight(at: datetime) -> datetime:
-    return at.replace(hour=0, minute=0, second=0, microsecond=0)
 
 
 @lru_cache(maxsize=256)

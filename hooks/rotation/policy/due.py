@@ -124,14 +124,8 @@ def next_schedule_boundary(policy: Policy, now: datetime) -> datetime | None:
     Return None if there is no such time after ``now``.
     """
     excluded = merge_exclusions(policy.exclusions)
-    boundaries = (
-        _next_window_boundary(policy, now),
-        *(boundary for span in excluded for boundary in (span.start, span.end)),
-    )
-    return min(
-        (boundary for boundary in boundaries if boundary is not None and boundary > now),
-        default=None,
-    )
+    boundaries = [at for span in excluded for at in (span.start, span.end) if at > now]
+    return min(filter(None, (_next_window_boundary(policy, now), *boundaries)), default=None)
 
 
 def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:

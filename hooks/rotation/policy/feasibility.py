@@ -367,13 +367,11 @@ def _describe_excess_lifetime(pool: Pool, claims: tuple[Claim, ...]) -> str:
         if _lifetime_with_drain(claim.expire_after, claim.termination_grace_period)
         > AUTO_MODE_MAX_LIFETIME
     )
+    if not too_long:
+        return ""
     return (
-        (
-            "expireAfter and terminationGracePeriod add up to more in the existing NodeClaims "
-            f"{format_name_list(too_long)}"
-        )
-        if too_long
-        else ""
+        "expireAfter and terminationGracePeriod add up to more in the existing NodeClaims "
+        f"{format_name_list(too_long)}"
     )
 
 

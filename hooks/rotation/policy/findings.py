@@ -17,7 +17,6 @@ from hooks.rotation.policy.feasibility import (
     fatal_findings_of_policy,
     fatal_findings_of_pool,
     low_age_threshold_warning,
-    short_lead,
     warnings_of_age,
     warnings_of_policy,
     warnings_of_pool,
@@ -25,8 +24,6 @@ from hooks.rotation.policy.feasibility import (
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.throughput import throughput_findings
 from hooks.rotation.policy.windows import window_figures
-
-__all__ = ["fatal_findings", "findings", "policy_findings", "short_lead"]
 
 
 def findings(

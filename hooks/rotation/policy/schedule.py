@@ -28,7 +28,6 @@ DEFAULT_PROVISIONING_ESTIMATE: Final = timedelta(minutes=5)
 _DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
 _PRE_PULL_ESTIMATE: Final = timedelta(minutes=2)
 _MIN_START_INTERVAL: Final = timedelta(seconds=1)
-_MAX_BACKOFF_FACTOR: Final = 8
 _MAX_BACKOFF_DOUBLINGS: Final = 3
 _MAX_DURATION: Final = timedelta(days=365_000)
 
@@ -194,7 +193,7 @@ def backoff(policy: Policy, retry_count: int | Malformed) -> timedelta:
     """Return how long to wait before retrying a NodeClaim whose rotation has failed ``retry_count`` times."""
     # An invalid count gets the longest wait.
     if isinstance(retry_count, Malformed):
-        return policy.retry_backoff * _MAX_BACKOFF_FACTOR
+        return policy.retry_backoff * (1 << _MAX_BACKOFF_DOUBLINGS)
     # The wait starts at retryBackoff and doubles with each further failure, up to 8 times retryBackoff.
     return policy.retry_backoff * (1 << min(max(retry_count - 1, 0), _MAX_BACKOFF_DOUBLINGS))
 

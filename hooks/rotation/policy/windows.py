@@ -16,23 +16,9 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, TypeAlias
 
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.policy import Window
-from hooks.rotation.policy.zones import is_known_zone, load_zone, to_utc_earliest, to_utc_latest
-
-__all__ = [
-    "HORIZON",
-    "NO_TIME",
-    "Occurrence",
-    "WindowFigures",
-    "Windows",
-    "is_continuous",
-    "is_known_zone",
-    "next_opening",
-    "occurrences",
-    "open_occurrence",
-    "split_long_occurrences",
-    "window_figures",
-]
+from hooks.rotation.policy.zones import load_zone, to_utc_earliest, to_utc_latest
 
 Windows: TypeAlias = tuple[Window, ...]
 
@@ -43,7 +29,6 @@ HORIZON: Final = timedelta(weeks=54)
 
 This is a little over a year, so that it includes every daylight saving time change.
 """
-NO_TIME: Final = timedelta(0)
 ALWAYS_OPEN_PERIOD: Final = timedelta(minutes=1)
 """The value used as the time between two window openings when the maintenance windows never close."""
 DAY: Final = timedelta(days=1)
@@ -158,11 +143,11 @@ def _start(occurrence: Occurrence) -> datetime:
 def _cached_figures(windows: Windows, day: int) -> WindowFigures:
     timeline = _timeline(windows, day, 1)
     if not timeline:
-        return WindowFigures(NO_TIME, NO_TIME, NO_TIME)
+        return WindowFigures(ZERO, ZERO, ZERO)
     begin = datetime.fromordinal(day).replace(tzinfo=UTC)
     finish = begin + timedelta(days=min(_HORIZON_DAYS, _LAST_DAY - day))
     if any(occurrence.start <= begin and occurrence.end >= finish for occurrence in timeline):
-        return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, NO_TIME, continuous=True)
+        return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, ZERO, continuous=True)
     upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
     return WindowFigures(
         # A window that stays open for weeks counts as opening once a day.
@@ -190,8 +175,13 @@ def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ..
         for ordinal in range(first, last)
         if (ordinal - 1) % 7 in window.days  # 0001-01-01, ordinal 1, was a Monday
     )
+    return merge_periods(unmerged)
+
+
+def merge_periods(periods: Iterable[Occurrence]) -> tuple[Occurrence, ...]:
+    """Return the periods in order of time, with those that overlap or touch as one."""
     merged: list[Occurrence] = []
-    for occurrence in sorted(unmerged, key=_start):
+    for occurrence in sorted(periods, key=_start):
         if merged and occurrence.start <= merged[-1].end:
             merged[-1] = Occurrence(merged[-1].start, max(occurrence.end, merged[-1].end))
         else:

@@ -9,7 +9,7 @@ from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, claim_event, event_name
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, event_about, event_name
 from hooks.rotation.state.closed_nodes import closed_since
 
 
@@ -34,4 +34,4 @@ def reopened_event(claim: Claim, node: Node, why: str, now: datetime) -> EmitEve
 
 def _event(claim: Claim, node: Node, reason: str, note: str, now: datetime) -> EmitEvent:
     # The time of the closing is stored on the Node, so each closing gets one Event of each reason.
-    return claim_event(claim, event_name(claim.uid, reason, str(node.closed_at)), reason, note, now)
+    return event_about(claim, event_name(claim.uid, reason, str(node.closed_at)), reason, note, now)

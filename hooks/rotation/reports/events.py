@@ -9,7 +9,7 @@ To add an Event:
 1. Add its reason to :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
    An Event that is named after a :class:`Reason` is declared in that reason's entry instead.
 2. Build the Event here. :func:`attempt_event` makes one Event for each rotation attempt. Otherwise use
-   :func:`pool_event` or :func:`claim_event`, with a name made from values that are stored in the cluster.
+   :func:`event_about`, with a name made from values that are stored in the cluster.
    A name made from the current time would produce a new Event in every sync.
 3. Add the Event to the ``events`` of the ``Decision`` that the step returns.
 4. Add a row to the table of Events in ``docs/reasons.md``.
@@ -21,6 +21,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -36,7 +37,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
-from hooks.rotation.reports.ahead import why_early
+from hooks.rotation.policy.ahead import AHEAD_EXPLANATION, is_ahead
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.scheduling_warnings import Risk
 
@@ -106,18 +107,10 @@ def _final_event_name(view: View) -> str:
 
 def completed_event(view: View) -> EmitEvent:
     """Return the RotationCompleted Event, for a NodeClaim that noderotation deleted and that is now gone."""
-    return EmitEvent(
-        name=_final_event_name(view),
-        reason=Reason.ROTATION_COMPLETED,
-        outcome=SUCCESS,
-        warning=False,
-        kind=names.NODEPOOL_KIND,
-        regarding=view.pool.name,
-        regarding_uid=view.pool.uid,
-        note=f"NodeClaim {view.lane.anchor} was rotated. {_HOW_ROTATED[view.lane.mode]}",
-        at=view.now,
-        durations=phase_durations(view.lane, view.now),
-    )
+    name = _final_event_name(view)
+    note = f"NodeClaim {view.lane.anchor} was rotated. {_HOW_ROTATED[view.lane.mode]}"
+    event = event_about(view.pool, name, Reason.ROTATION_COMPLETED, note, view.now, SUCCESS)
+    return replace(event, durations=phase_durations(view.lane, view.now))
 
 
 def phase_durations(lane: Lane, now: datetime) -> tuple[tuple[str, timedelta], ...]:
@@ -128,19 +121,11 @@ def phase_durations(lane: Lane, now: datetime) -> tuple[tuple[str, timedelta], .
     """
     phases: list[tuple[str, timedelta]] = []
     # A phase is left out if the NodePool annotation that records its timing is missing or invalid.
-    wait = _parse_optional_duration(lane.surge_wait)
-    if wait is not None:
-        phases.append((SURGE_WAIT, wait))
+    with suppress(ValueError):
+        phases.append((SURGE_WAIT, parse_duration(lane.surge_wait or "")))
     if isinstance(lane.draining_at, datetime):
         phases.append((DRAIN, elapsed(lane.draining_at, now)))
     return tuple(phases)
-
-
-def _parse_optional_duration(text: str | None) -> timedelta | None:
-    try:
-        return parse_duration(text) if text else None
-    except ValueError:
-        return None
 
 
 def expired_event(view: View) -> EmitEvent:
@@ -172,19 +157,11 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
 
     ``retry`` is the number of the attempt, and ``why`` describes the failure and says what to do.
     """
-    return EmitEvent(
-        # The name includes the attempt number. Several syncs can therefore report the same failure, and
-        # the metrics still count the failure only once.
-        name=event_name(view.pool.uid, claim.uid, "failure", str(retry)),
-        reason=Reason.ROTATION_FAILED,
-        outcome=FAILURE,
-        warning=True,
-        kind=names.NODECLAIM_KIND,
-        regarding=claim.name,
-        regarding_uid=claim.uid,
-        note=f"Attempt {retry} to rotate NodeClaim {claim.name} failed. {with_period(why)}",
-        at=view.now,
-    )
+    # The name includes the attempt number. Several syncs can therefore report the same failure, and the
+    # metrics still count the failure only once.
+    name = event_name(view.pool.uid, claim.uid, "failure", str(retry))
+    note = f"Attempt {retry} to rotate NodeClaim {claim.name} failed. {with_period(why)}"
+    return event_about(claim, name, Reason.ROTATION_FAILED, note, view.now, FAILURE)
 
 
 # The API server keeps an Event for an hour. A later retry would create the Event a second time.
@@ -219,37 +196,23 @@ _CLAMP_MESSAGES: Final = {
 }
 
 
-def pool_event(pool: Pool, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return an Event about the NodePool, with ``name`` as its object name and ``note`` as its message.
-
-    The metrics do not count this Event as the outcome of a rotation.
-    """
+def event_about(
+    subject: Pool | Claim,
+    name: str,
+    reason: str,
+    note: str,
+    now: datetime,
+    outcome: str = NOT_COUNTED,
+) -> EmitEvent:
+    """Return an Event about a NodePool or a NodeClaim, with ``note`` as its message."""
     return EmitEvent(
         name=name,
         reason=reason,
-        outcome=NOT_COUNTED,
+        outcome=outcome,
         warning=reason not in NORMAL_EVENTS,
-        kind=names.NODEPOOL_KIND,
-        regarding=pool.name,
-        regarding_uid=pool.uid,
-        note=note,
-        at=now,
-    )
-
-
-def claim_event(claim: Claim, name: str, reason: str, note: str, now: datetime) -> EmitEvent:
-    """Return an Event about the NodeClaim, with ``name`` as its object name and ``note`` as its message.
-
-    The metrics do not count this Event as the outcome of a rotation.
-    """
-    return EmitEvent(
-        name=name,
-        reason=reason,
-        outcome=NOT_COUNTED,
-        warning=reason not in NORMAL_EVENTS,
-        kind=names.NODECLAIM_KIND,
-        regarding=claim.name,
-        regarding_uid=claim.uid,
+        kind=names.NODEPOOL_KIND if isinstance(subject, Pool) else names.NODECLAIM_KIND,
+        regarding=subject.name,
+        regarding_uid=subject.uid,
         note=note,
         at=now,
     )
@@ -260,13 +223,23 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     # The name includes the start time, so each attempt gets its own Event.
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"Started to rotate NodeClaim {claim.name} (Node {claim.node_name or 'unknown'})."
-    return pool_event(view.pool, name, names.ROTATION_STARTED, note + why_early(view, at), view.now)
+    return event_about(
+        view.pool, name, names.ROTATION_STARTED, note + _why_early(view, at), view.now
+    )
+
+
+def _why_early(view: View, at: datetime) -> str:
+    """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
+    governed, claim = view.governed, view.claim
+    if governed is None or claim is None or not governed.policy.rotate_ahead:
+        return ""
+    early = is_ahead(governed.policy, view.pool, claim, governed.schedule, at)
+    return f" {AHEAD_EXPLANATION}" if early else ""
 
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
     """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node."""
     pool, lane = view.pool, view.lane
-    reason = Reason.FORCEFUL_FALLBACK
     uid = view.claim.uid if view.claim is not None else lane.anchor_uid
     # With the Recreate strategy, such a deletion is normal. Neither Event's name includes a time, because
     # a NodeClaim is deleted only once.
@@ -275,25 +248,17 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         note = (
             f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because the "
             "policy's strategy is Recreate."
-        ) + why_early(view, view.now)
-        return pool_event(pool, name, names.ROTATION_STARTED, note, view.now)
+        ) + _why_early(view, view.now)
+        return event_about(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
-    return EmitEvent(
-        name=event_name(pool.uid, uid or "", reason),
-        reason=reason,
-        outcome=FALLBACK,
-        warning=True,
-        kind=names.NODEPOOL_KIND,
-        regarding=pool.name,
-        regarding_uid=pool.uid,
-        note=(
-            f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because too "
-            "little time was left before the node expires. Its Pods may be Pending until "
-            "Karpenter provisions a node. Run `noderotation check` to see whether the "
-            "maintenance windows are sufficient."
-        ),
-        at=view.now,
+    name = event_name(pool.uid, uid or "", Reason.FORCEFUL_FALLBACK)
+    note = (
+        f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because too "
+        "little time was left before the node expires. Its Pods may be Pending until "
+        "Karpenter provisions a node. Run `noderotation check` to see whether the "
+        "maintenance windows are sufficient."
     )
+    return event_about(pool, name, Reason.FORCEFUL_FALLBACK, note, view.now, FALLBACK)
 
 
 def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | None:
@@ -309,7 +274,7 @@ def governance_lost_event(view: View, claim: Claim, why: Reason) -> EmitEvent | 
     note = (
         f"The rotation of NodeClaim {claim.name} was rolled back, because {_WHY_NOT_GOVERNED[why]}"
     )
-    return pool_event(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
+    return event_about(view.pool, name, Reason.GOVERNANCE_LOST, note, view.now)
 
 
 def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetime) -> EmitEvent:
@@ -319,7 +284,7 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
     only one Event.
     """
     name = event_name(pool.uid, claim.uid, reason, _timestamp_key(claim.started_at))
-    return claim_event(claim, name, reason, note, now)
+    return event_about(claim, name, reason, note, now)
 
 
 def _attempt_events(
@@ -405,7 +370,7 @@ def drain_stuck_event(rotation: Rotation, since: datetime, blockers: str) -> Emi
         f"too long. {blockers}. Check the NodeClaim's conditions and Karpenter's log to see what "
         "Karpenter is waiting for, and resolve that."
     )
-    return claim_event(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
+    return event_about(claim, name, Reason.DRAIN_STUCK, note, rotation.now)
 
 
 def _timestamp_key(stamp: ParsedTime) -> str:

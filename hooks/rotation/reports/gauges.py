@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from hooks.rotation.context import Governed, View
+from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.durations import ZERO, elapsed
 from hooks.rotation.model.nodes import Claim
@@ -66,10 +66,35 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     # If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy stay
     # zero.
     governed = view.governed
-    return (
-        base_figures
-        if governed is None
-        else _add_policy_figures(governed, decision, short_lead_claims, base_figures)
+    if governed is None:
+        return base_figures
+    policy, schedule, now = governed.policy, governed.schedule, view.now
+    eligible = decision.eligible
+    if eligible is None:
+        eligible = sum(is_eligible(governed.situation, claim) for claim in claims)
+    verifying = pending_verifications(pool)
+    return replace(
+        base_figures,
+        conflict=any(fatal_findings_of_policy(policy)),
+        candidates=eligible,
+        window_active=open_occurrence(policy.windows, now) is not None,
+        age_threshold=schedule.age_threshold or ZERO,
+        chances=schedule.chances or 0,
+        capacity=schedule.capacity,
+        expected_rotation_time=schedule.expected_rotation_time,
+        max_rotation_time=schedule.max_rotation_time,
+        period=schedule.period,
+        short_lead=len(short_lead_claims),
+        next_window=next_opening(policy.windows, now),
+        verifying=len(verifying),
+        verifications_overdue=sum(
+            is_verification_overdue(move, policy.safety, now) for move in verifying
+        ),
+        canary=canary_of(pool) is not None,
+        halt=halt_of(pool, policy),
+        pre_pull=policy.pre_pull is not None,
+        drift_loop=policy.rotate_drifted and has_drift_loop(pool),
+        ahead=len(governed.situation.ahead.starts),
     )
 
 
@@ -91,37 +116,3 @@ def _waits_for_unknown_health(decision: Decision) -> bool:
     # sync lists the Warnings about those again, although each Warning is created only once.
     reasons = (decision.reason, *(event.reason for event in decision.events))
     return Reason.HEALTH_UNKNOWN in reasons
-
-
-def _add_policy_figures(
-    governed: Governed, decision: Decision, short_lead_claims: list[Claim], base_figures: PoolGauges
-) -> PoolGauges:
-    obs, policy, schedule = governed.obs, governed.policy, governed.schedule
-    now = obs.now
-    eligible = decision.eligible
-    if eligible is None:
-        eligible = sum(is_eligible(governed.situation, claim) for claim in obs.claims)
-    verifying = pending_verifications(obs.pool)
-    return replace(
-        base_figures,
-        conflict=any(fatal_findings_of_policy(policy)),
-        candidates=eligible,
-        window_active=open_occurrence(policy.windows, now) is not None,
-        age_threshold=schedule.age_threshold or ZERO,
-        chances=schedule.chances or 0,
-        capacity=schedule.capacity,
-        expected_rotation_time=schedule.expected_rotation_time,
-        max_rotation_time=schedule.max_rotation_time,
-        period=schedule.period,
-        short_lead=len(short_lead_claims),
-        next_window=next_opening(policy.windows, now),
-        verifying=len(verifying),
-        verifications_overdue=sum(
-            is_verification_overdue(move, policy.safety, now) for move in verifying
-        ),
-        canary=canary_of(obs.pool) is not None,
-        halt=halt_of(obs.pool, policy),
-        pre_pull=policy.pre_pull is not None,
-        drift_loop=policy.rotate_drifted and has_drift_loop(obs.pool),
-        ahead=len(governed.situation.ahead.starts),
-    )

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.decision import LogLine, LogValue
+from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -18,56 +18,44 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.reports.events import claim_event, event_name, pool_event
+from hooks.rotation.reports.events import event_about, event_name
 
 MAX_QUOTE_LENGTH: Final = 64
 """The maximum number of characters of an invalid value to quote in a log line or an Event."""
 
 
-def report_invalid_annotations(
-    obs: Observation,
-) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
+def report_invalid_annotations(obs: Observation) -> Upkeep:
     """Return a log line and an Event for each invalid annotation of the NodePool and of its NodeClaims."""
-    lines: list[LogLine] = []
-    events: list[EmitEvent] = []
-    pool, now = obs.pool, obs.now
-    for key, text in _invalid_pool_annotations(pool):
-        lines.append(_log_line(f"NodePool {pool.name}", key, text))
-        events.append(
-            pool_event(
-                pool, _event_name_for(pool, pool.uid, key, text), *_reason_and_note(key, text), now
-            )
-        )
-    for claim in obs.claims:
-        for key, text in _invalid_claim_annotations(claim):
-            lines.append(_log_line(f"NodeClaim {claim.name}", key, text, ("nodeclaim", claim.name)))
-            name = _event_name_for(pool, claim.uid, key, text)
-            events.append(claim_event(claim, name, *_reason_and_note(key, text), now))
-    return tuple(lines), tuple(events)
+    found: list[tuple[Pool | Claim, str, str]] = [
+        (obs.pool, key, text) for key, text in _invalid_pool_annotations(obs.pool)
+    ]
+    found += ((c, key, text) for c in obs.claims for key, text in _invalid_claim_annotations(c))
+    return Upkeep(
+        reports=tuple(_log_line(*each) for each in found),
+        events=tuple(_event(obs, *each) for each in found),
+    )
 
 
-def _event_name_for(pool: Pool, uid: str, key: str, text: str) -> str:
+def _event(obs: Observation, subject: Pool | Claim, key: str, text: str) -> EmitEvent:
     # An invalid value provides no timestamp for the name. Using the text gives each value its own Event.
-    return event_name(pool.uid, uid, Reason.MALFORMED_STATE, key, text)
-
-
-def _reason_and_note(key: str, text: str) -> tuple[str, str]:
+    name = event_name(obs.pool.uid, subject.uid, Reason.MALFORMED_STATE, key, text)
     quoted = repr(text[:MAX_QUOTE_LENGTH])
     note = (
         f"The annotation {key} has the invalid value {quoted}, which can hold up rotations. "
         "Correct or remove the annotation."
     )
-    return Reason.MALFORMED_STATE, note
+    return event_about(subject, name, Reason.MALFORMED_STATE, note, obs.now)
 
 
-def _log_line(subject: str, key: str, text: str, *extra_fields: tuple[str, LogValue]) -> LogLine:
+def _log_line(subject: Pool | Claim, key: str, text: str) -> LogLine:
+    is_claim = isinstance(subject, Claim)
     fields = (
-        *extra_fields,
+        *([("nodeclaim", subject.name)] if is_claim else []),
         ("reason", Reason.MALFORMED_STATE.value),
         ("annotation", key),
         ("value", text[:MAX_QUOTE_LENGTH]),
     )
-    about = f"{key} of {subject}"
+    about = f"{key} of {'NodeClaim' if is_claim else 'NodePool'} {subject.name}"
     return LogLine("malformed state", fields, on_change=True, about=about, warning=True)
 
 

@@ -20,7 +20,7 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
-from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
+from hooks.rotation.reports.events import event_about, event_name, with_period
 
 # The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
 MAX_SHORT_LEAD_EVENTS: Final = 100
@@ -60,7 +60,7 @@ def _policy_conflict_event(view: View) -> EmitEvent:
         " NodePool with equally specific selectors. Make one nodePoolSelector more specific,"
         " or change the others so that they do not match this NodePool."
     )
-    return pool_event(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
+    return event_about(view.pool, name, Reason.POLICY_CONFLICT, note, view.now)
 
 
 def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[EmitEvent]:
@@ -82,7 +82,7 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
         notes.setdefault(decision.reason, " ".join(filter(None, parts)))
     for reason, note in notes.items():
         name = _event_name_for(view, policy, reason)
-        yield pool_event(view.pool, name, reason, note, view.now)
+        yield event_about(view.pool, name, reason, note, view.now)
 
 
 def _short_lead_events(
@@ -92,7 +92,7 @@ def _short_lead_events(
     policy = governed.policy
     claim_findings = ((claim, short_lead(policy, governed.schedule, claim)) for claim in reported)
     return tuple(
-        claim_event(
+        event_about(
             claim,
             _event_name_for(view, policy, finding.code, claim.uid),
             finding.code,

@@ -12,7 +12,7 @@ from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import elapsed, format_go_duration
 from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullStatus
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.reports.events import attempt_event, event_name, pool_event, with_period
+from hooks.rotation.reports.events import attempt_event, event_about, event_name, with_period
 from hooks.rotation.successor.images import MAX_IMAGES, ImageList, WantedImage
 from hooks.rotation.successor.pre_pull_pod import images_in
 
@@ -127,7 +127,7 @@ def _unavailable_event(rotation: GovernedRotation, record: PullRecord) -> EmitEv
         "noderotation cannot pull images in advance, so nodes are rotated without the pre-pull. "
         f"{with_period(record.detail)} To stop this Warning, set spec.prePull.enabled to false."
     )
-    return pool_event(pool, name, names.PRE_PULL_UNAVAILABLE, note, rotation.now)
+    return event_about(pool, name, names.PRE_PULL_UNAVAILABLE, note, rotation.now)
 
 
 def _skipped(images: ImageList) -> str:

@@ -20,9 +20,11 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.due import active_exclusion
-from hooks.rotation.policy.findings import fatal_findings, policy_findings
+from hooks.rotation.policy.feasibility import fatal_findings_of_policy
+from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.held_by import pool_held_by
 
 CONDITION_TRUE: Final = "True"
@@ -155,9 +157,7 @@ def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> I
 
     A problem can be in the RotationPolicy itself, or in one of the policy's NodePools.
     """
-    fatal_in_policy = [
-        finding for finding in policy_findings(policy, now) if finding.severity == "fatal"
-    ]
+    fatal_in_policy = list(fatal_findings_of_policy(policy))
     # If the policy itself has fatal problems, report only those problems.
     if fatal_in_policy:
         yield from (finding.message for finding in fatal_in_policy)
@@ -173,7 +173,7 @@ def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> I
 
 def _join_problems(problems: tuple[str, ...]) -> str:
     """Join the first few problems into a text of full sentences, and say how many were left out."""
-    shown = [problem.removesuffix(".") + "." for problem in problems[:_MAX_PROBLEMS]]
+    shown = [with_period(problem) for problem in problems[:_MAX_PROBLEMS]]
     total = len(problems)
     rest = [f"Only the first {_MAX_PROBLEMS} of {total} problems are shown."]
     return " ".join(shown + rest if total > _MAX_PROBLEMS else shown)

@@ -13,7 +13,7 @@ from hooks import names
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.reports.events import event_name, pool_event
+from hooks.rotation.reports.events import event_about, event_name
 
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
@@ -44,7 +44,7 @@ def with_request_completed_event(obs: Observation, decision: Decision) -> Decisi
     )
     return replace(
         decision,
-        writes=(*decision.writes, pool_event(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),
+        writes=(*decision.writes, event_about(pool, name, names.RENEWAL_COMPLETED, note, obs.now)),
         # The due-before annotation is never removed, and Events expire after an hour. Setting
         # renewed-before makes sure that the completion is reported only once.
         annotations={**decision.annotations, names.RENEWED_BEFORE: stamp},

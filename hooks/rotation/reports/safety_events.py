@@ -16,10 +16,9 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
     MAX_MESSAGE,
-    claim_event,
+    event_about,
     event_name,
     join_into_parts,
-    pool_event,
 )
 from hooks.rotation.state.halt import describe_failure, describe_halt, name_workloads
 
@@ -49,7 +48,7 @@ def forced_drain_events(
     for reason, details in by_reason.items():
         for text in join_into_parts(details, ". ", MAX_MESSAGE - len(lead) - len(advice)):
             note = f"{lead} {text}. {advice}"
-            yield claim_event(
+            yield event_about(
                 claim, event_name(pool.uid, claim.uid, reason, text), reason, note, now
             )
 
@@ -57,7 +56,7 @@ def forced_drain_events(
 def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) -> EmitEvent:
     """Return an Event about a finished rotation. Each rotation gets one Event for each reason."""
     name = event_name(pool.uid, move.claim, format_timestamp(move.started), reason)
-    return pool_event(pool, name, reason, note, now)
+    return event_about(pool, name, reason, note, now)
 
 
 def failed_verification_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
@@ -115,4 +114,4 @@ def _repeated_event(
     # Events expire after an hour. A new name every half hour keeps one visible while the problem lasts.
     period = str((now - since) // EVENT_REPEAT_PERIOD)
     name = event_name(pool.uid, reason, format_timestamp(since), period)
-    return pool_event(pool, name, reason, note, now)
+    return event_about(pool, name, reason, note, now)

@@ -24,7 +24,6 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
     ReadyCondition,
-    SelectedPools,
     compute_ready_condition,
     group_selected_pools,
 )
@@ -125,13 +124,14 @@ def status_of(
     # The passing of time changes the status only when a maintenance window or an exclusion begins or
     # ends, or when a NodePool's freeze (a user's pause) ends.
     next_change = min(filter(None, (next_change, *(hold.until for hold in holds))), default=None)
+    listed = policy_standing.governed[:MAX_POOLS_IN_STATUS]
     return PolicyStatus(
         generation=policy.generation,
         matched=len(policy_standing.governed),
         rotating=sum(bool(pool.active_lanes) for pool in policy_standing.governed),
         window_open=window_open,
         next_window=next_window,
-        pools=_pool_statuses(policy_standing, now),
+        pools=tuple(_pool_status(policy, pool, now) for pool in listed),
         ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
         halted=compute_halted_condition(policy_standing, shown_halted, now),
@@ -152,22 +152,14 @@ def phase_of(lane: Lane) -> Phase:
     return Phase.DRAINING if lane.delete_decided else Phase.SURGING
 
 
-def _pool_statuses(policy_standing: SelectedPools, now: datetime) -> tuple[PoolStatus, ...]:
-    governed = policy_standing.governed[:MAX_POOLS_IN_STATUS]
-    policy = policy_standing.policy
-    if isinstance(policy, InvalidPolicy):
-        return tuple(_basic_pool_status(pool) for pool in governed)
-    return tuple(_full_pool_status(policy, pool, now) for pool in governed)
-
-
-def _basic_pool_status(pool: Pool) -> PoolStatus:
+def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> PoolStatus:
     rotation_ends = (lane.last_rotation_at for lane in pool.lanes)
     rotations = tuple(
         (lane.anchor[:_MAX_NAME_LENGTH], phase_of(lane)) for lane in pool.lanes if lane.anchor
     )
     claim, phase = rotations[0] if rotations else (None, Phase.IDLE)
     canary = canary_of(pool)
-    return PoolStatus(
+    status = PoolStatus(
         name=pool.name,
         phase=phase,
         node_claim=claim,
@@ -178,16 +170,15 @@ def _basic_pool_status(pool: Pool) -> PoolStatus:
             (end for end in rotation_ends if isinstance(end, datetime)), default=None
         ),
     )
-
-
-def _full_pool_status(policy: Policy, pool: Pool, now: datetime) -> PoolStatus:
+    if isinstance(policy, InvalidPolicy):
+        return status
     schedule = compute_schedule(policy, pool, now)
     pool_findings = (
         *findings(policy, pool, (), schedule, now),
         *unrotatable_findings(policy, pool),
     )
     return replace(
-        _basic_pool_status(pool),
+        status,
         age_threshold=schedule.age_threshold,
         capacity=schedule.capacity,
         findings=tuple(finding.code for finding in pool_findings),

@@ -105,13 +105,10 @@ def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
         return "noderotation could not check which Pods block the drain"
     budgets = _read_or_none(lambda: budgets_of(reader, pods))
     blocked_pods = join_for_event(blocking(pods, budgets or (), now))
-    pod_list = f"These Pods block the drain: {blocked_pods}" if blocked_pods else ""
-    pdb_error = (
-        "noderotation could not check whether a PodDisruptionBudget blocks the drain"
-        if budgets is None
-        else ""
-    )
-    return ". ".join(part for part in (pod_list, pdb_error) if part) or "No Pod blocks the drain"
+    parts = [f"These Pods block the drain: {blocked_pods}"] if blocked_pods else []
+    if budgets is None:
+        parts.append("noderotation could not check whether a PodDisruptionBudget blocks the drain")
+    return ". ".join(parts) or "No Pod blocks the drain"
 
 
 def _read_or_none(read: Callable[[], T]) -> T | None:

@@ -22,6 +22,14 @@ from hooks.rotation.state.workloads import reserved_until
 
 Changes: TypeAlias = dict[str, str | None]
 
+ATTEMPT_KEYS: Final = (
+    names.STARTED_AT,
+    names.SURGE_CLAIM,
+    names.FROZEN_ATTEMPT,
+    names.WAITED_ATTEMPT,
+    names.PRE_PULL,
+)
+"""The annotations of a NodeClaim that are removed when an attempt ends."""
 _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
 
 
@@ -166,12 +174,4 @@ def record_attempt_end(state: ClaimState | None, now: datetime) -> Changes:
     changes: Changes = {names.STATE: state}
     if state is ClaimState.FAILED:
         changes[names.FAILED_AT] = format_timestamp(now)
-    return changes | dict.fromkeys(
-        (
-            names.STARTED_AT,
-            names.SURGE_CLAIM,
-            names.FROZEN_ATTEMPT,
-            names.WAITED_ATTEMPT,
-            names.PRE_PULL,
-        )
-    )
+    return changes | dict.fromkeys(ATTEMPT_KEYS)

@@ -163,20 +163,12 @@ def reservations_of(
         if lane.anchor is not None:
             # A rotation that an older version started has no recorded workloads, so read them from its
             # Node.
-            workloads = lane.workloads or _read_claim_workloads(reader, lane.anchor)
+            claim = None if lane.workloads else reader.claim(lane.anchor)
+            workloads = lane.workloads if claim is None else workloads_on(reader, claim.node_name)
             reservations.append(WorkloadReservation(pool.name, lane, workloads))
         elif lane.last_workloads and (until := reserved_until(lane, policy, now)):
             reservations.append(WorkloadReservation(pool.name, lane, lane.last_workloads, until))
     return reservations
-
-
-def _read_claim_workloads(reader: Reader, anchor: str) -> frozenset[str]:
-    """Return hashes of the controllers and PodDisruptionBudgets of the Pods on a NodeClaim's Node.
-
-    ``anchor`` is the NodeClaim's name. Return an empty set if the API server has no such NodeClaim.
-    """
-    claim = reader.claim(anchor)
-    return frozenset() if claim is None else workloads_on(reader, claim.node_name)
 
 
 def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime | None:

@@ -75,7 +75,6 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     nodes (``strategy: Recreate``).
     """
     claim = rotation.claim
-    selected_line = candidate_selected_line(rotation, claim, rotation.lane.mode)
     risks = pinned_pod_risks(rotation.reader.pods_on(claim.node_name))
     warnings = pods_may_wait_events(rotation.pool, claim, risks, rotation.now)
     return Decision(
@@ -85,7 +84,7 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
         claim=claim.name,
         # Both writes are checked against the API server just before they are sent.
         writes=(rotation.patch(MARK_DRAINING), *_warn_and_delete(rotation)),
-        reports=(selected_line, *_drain_started_lines(rotation)),
+        reports=(candidate_selected_line(rotation), *_drain_started_lines(rotation)),
         events=(deleted_without_successor_event(rotation.view), *warnings),
     )
 

@@ -94,16 +94,13 @@ def _first_deadline(view: View) -> datetime | None:
 
 
 def _stay_halted_or_resume(view: View, policy: Policy, failures: Failures) -> Upkeep:
-    why = (
-        "the node image or the NodePool's template has changed"
-        if _has_revision_changed(view, failures)
-        else ""
-    )
+    why = ""
+    if _has_revision_changed(view, failures):
+        why = "the node image or the NodePool's template has changed"
     # If the health cannot be read, the NodePool stays halted.
     with suppress(ReadError):
-        why = why or (
-            "the workloads have recovered" if _has_recovered(view, policy, failures) else ""
-        )
+        if not why and _has_recovered(view, policy, failures):
+            why = "the workloads have recovered"
     if why:
         event = resumed_event(view.pool, failures, why, view.now)
         line = LogLine("rotations resumed", (("why", why),), once=event.name)

@@ -32,7 +32,7 @@ from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
-from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
 
 _USUAL_CREATION_TIME: Final = timedelta(seconds=3)
@@ -66,11 +66,7 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     if pod is None:
         return _create_if_allowed(rotation, settled=settled)
     # Omit a Pod that was preempted, has terminated or is on an unusable Node. A later sync recreates it.
-    if (
-        pod.deleting
-        or pod.phase in {"Succeeded", "Failed"}
-        or placeholder_is_on_unusable_node(rotation)
-    ):
+    if pod.deleting or pod.phase in FINISHED_PHASES or placeholder_is_on_unusable_node(rotation):
         return DesiredPlaceholder(None, Reason.PLACEHOLDER_LOST)
     reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)

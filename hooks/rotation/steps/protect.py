@@ -30,7 +30,7 @@ def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     # Cover every Node that has the rotation's `surge-for` label. Also cover the old node, the new node and
     # the placeholder Pod's Node without that label: the Go controller that preceded noderotation did not
     # set the label, and may have started the rotation.
-    nodes = list(view.marked_nodes(anchor))
+    nodes = [node.name for node in view.obs.nodes if node.marked and marked_for(node, anchor)]
     claim = view.claim
     if claim is not None:
         successor = view.claim_named(claim.surge_claim)
@@ -148,8 +148,6 @@ def record_freeze(rotation: Rotation) -> Changes:
     if started_at is None or not rotation.view.frozen or rotation.claim.was_frozen:
         return {}
     # A pause in the first minute of the attempt is not recorded.
-    return (
-        {names.FROZEN_ATTEMPT: format_timestamp(started_at)}
-        if rotation.now - started_at >= DEFAULT_RESYNC_DELAY
-        else {}
-    )
+    if rotation.now - started_at < DEFAULT_RESYNC_DELAY:
+        return {}
+    return {names.FROZEN_ATTEMPT: format_timestamp(started_at)}

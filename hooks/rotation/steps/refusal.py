@@ -33,7 +33,7 @@ from hooks.rotation.model.writes import (
     ReopenNode,
     Write,
 )
-from hooks.rotation.reports.events import event_name, pool_event, with_period
+from hooks.rotation.reports.events import event_about, event_name, with_period
 from hooks.rotation.selection.closing_checks import cache_key
 from hooks.rotation.state.annotations import clear_rotation, with_lane_keys
 from hooks.rotation.steps.protect import unprotect
@@ -150,4 +150,4 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     )
     # The message is not part of the name, because some webhooks put a request ID into each message.
     name = event_name(obs.pool.uid, Reason.WRITE_REFUSED, request, str(obs.pool.last_failure_at))
-    return pool_event(obs.pool, name, Reason.WRITE_REFUSED, note, obs.now)
+    return event_about(obs.pool, name, Reason.WRITE_REFUSED, note, obs.now)

@@ -16,7 +16,6 @@ from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
-from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
@@ -33,12 +32,11 @@ from hooks.rotation.steps.protect import record_freeze, record_successor, unprot
 from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
-ABORTED: Final = (
-    "A user aborted the rotation. noderotation will try to rotate the node again later. To "
-    "prevent another attempt, annotate the Node with karpenter.sh/do-not-disrupt=true"
-)
 _ABORTS: Final = {
-    Reason.ABORTED: ABORTED,
+    Reason.ABORTED: (
+        "A user aborted the rotation. noderotation will try to rotate the node again later. To "
+        "prevent another attempt, annotate the Node with karpenter.sh/do-not-disrupt=true"
+    ),
     Reason.WRITE_REFUSED: (
         "The API server refused a change that the rotation needs. The old node keeps running, and"
         " noderotation will try again later. The NodePool's WriteRefused Event quotes the refusal"
@@ -153,10 +151,7 @@ def retry(rotation: GovernedRotation) -> Decision:
         writes=(rotation.claim_precondition(), *unreported[:1], rotation.patch(changes)),
         placeholder=rotation.view.kept_placeholder,
         resync_after=SHORT_RESYNC_DELAY,
-        reports=(
-            *unreported[1:],
-            candidate_selected_line(rotation, rotation.claim, Mode.SURGE, start_event),
-        ),
+        reports=(*unreported[1:], candidate_selected_line(rotation, start_event)),
         events=(start_event,),
     )
 

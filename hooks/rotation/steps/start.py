@@ -26,7 +26,7 @@ from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_bo
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import claim_event, event_name, pool_event, with_period
+from hooks.rotation.reports.events import event_about, event_name, with_period
 from hooks.rotation.selection.search import Selection, awaited_annotation, choose
 from hooks.rotation.selection.select import select
 from hooks.rotation.state.annotations import (
@@ -196,7 +196,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
     # once a day for each NodeClaim and reason.
     day = view.now.date().isoformat()
     return tuple(
-        claim_event(
+        event_about(
             claim,
             event_name(claim.uid, blocker.reason, day),
             blocker.reason,
@@ -224,7 +224,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
         "capacity is back, noderotation drains a node only if its replacement is ready. Check "
         "the NodePool's Events and Karpenter's log to see why capacity is missing."
     )
-    return pool_event(pool, name, blocker.reason, note, view.now)
+    return event_about(pool, name, blocker.reason, note, view.now)
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:

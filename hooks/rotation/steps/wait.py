@@ -27,7 +27,7 @@ from hooks.rotation.model.durations import (
     format_timestamp,
 )
 from hooks.rotation.model.lane import Mode
-from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
@@ -193,11 +193,8 @@ def _cancel_delete_decision(rotation: GovernedRotation, step: Step, reason: Reas
     current = rotation.reader.claim(claim.name)
     # Change nothing if the API server shows that the old NodeClaim is gone or is being deleted, or that its
     # `state` annotation differs from the sync request.
-    if current is None or (current.uid, current.state, current.deleting) != (
-        claim.uid,
-        claim.state,
-        False,
-    ):
+    unchanged = current is not None and (current.uid, current.state) == (claim.uid, claim.state)
+    if current is None or current.deleting or not unchanged:
         return rotation.view.stop(Reason.STATE_CHANGED)
     return Decision(
         step,
@@ -242,16 +239,16 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
 
 
 def candidate_selected_line(
-    rotation: GovernedRotation, claim: Claim, mode: Mode, start_event: EmitEvent | None = None
+    rotation: GovernedRotation, start_event: EmitEvent | None = None
 ) -> LogLine:
     """Return the "candidate selected" log line, which reports the NodeClaim chosen for rotation.
 
     If ``start_event`` is given, the line is logged only by the sync that creates that Event.
     """
-    due = deadline(claim)
+    due = deadline(rotation.claim)
     fields: list[tuple[str, LogValue]] = [
-        ("mode", mode.value),
-        ("age", format_go_duration(elapsed(claim.created, rotation.now))),
+        ("mode", rotation.lane.mode.value),
+        ("age", format_go_duration(elapsed(rotation.claim.created, rotation.now))),
     ]
     if due is not None:
         fields.append(("deadline", format_timestamp(due)))
@@ -274,7 +271,7 @@ def _report_start(
     if under_way or rotation.now - at > EVENT_REPEAT_PERIOD:
         return (), ()
     start_event = started_event(rotation.view, claim, at)
-    return (start_event,), (candidate_selected_line(rotation, claim, Mode.SURGE, start_event),)
+    return (start_event,), (candidate_selected_line(rotation, start_event),)
 
 
 def _after_timeout(rotation: GovernedRotation, started_at: datetime) -> datetime:

@@ -240,15 +240,9 @@ def _check_affinity_and_spread(
     Only the rules of ``moving_pods`` with the hostname as their topology key are checked. ``host_pods``
     are the Pods that already run on the new node.
     """
-    for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.affinity)}.items():
-        if not any(
-            term_matches_pod(term, other, doubt=True) for other in (*host_pods, *moving_pods)
-        ):
-            yield FitFailure(
-                pod,
-                AvoidReason.UNPREPARED,
-                "has a required affinity to a Pod that does not run there",
-            )
+    for pod in pods_without_partner(moving_pods, (*host_pods, *moving_pods)):
+        why = "has a required affinity to a Pod that does not run there"
+        yield FitFailure(pod, AvoidReason.UNPREPARED, why)
     for term, pod in {t: p for p in moving_pods for t in hostname_terms(p.spread)}.items():
         # Every successor node runs the DaemonSets, so ignore their Pods here. If they skew the spread,
         # a PodsMayWait Event warns about it.
@@ -264,6 +258,13 @@ def _check_affinity_and_spread(
                 f" matching Pods already on the Node: {matching})"
             )
             yield FitFailure(pod, AvoidReason.OCCUPIED, why)
+
+
+def pods_without_partner(pods: Sequence[Pod], neighbours: Sequence[Pod]) -> Iterator[Pod]:
+    """Yield one of ``pods`` for each affinity term by hostname that none of ``neighbours`` matches."""
+    for term, pod in {t: p for p in pods for t in hostname_terms(p.affinity)}.items():
+        if not any(term_matches_pod(term, other, doubt=True) for other in neighbours):
+            yield pod
 
 
 def hostname_terms(terms: Sequence[PodTerm]) -> list[PodTerm]:

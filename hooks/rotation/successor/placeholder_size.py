@@ -18,7 +18,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import Quantity, Resources
-from hooks.rotation.successor.pod_constraints import node_constraints_of
+from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import (
     PODS_RESOURCE,
     PodCounts,
@@ -30,7 +30,6 @@ from hooks.rotation.successor.pod_requests import (
     reschedulable_pods,
     reschedulable_requests,
 )
-from hooks.rotation.successor.taints import first_untolerated_taint
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,13 +112,7 @@ def expected_daemon_pods(pool: Pool, old: Node, daemon_sets: Iterable[Pod]) -> l
         and old.labels.get(requirement.key) not in requirement.values
     }
     new_node = replace(old, labels={**old.labels, **changed})
-    return [
-        pod
-        for pod in daemon_sets
-        if not pod.deleting
-        and first_untolerated_taint(pod, pool.taints) is None
-        and all(constraint.is_met(new_node) for constraint in node_constraints_of(pod, new_node))
-    ]
+    return [pod for pod in daemon_sets if daemon_runs_on(pod, new_node, pool.taints)]
 
 
 _ZERO = Fraction(0)
@@ -198,11 +191,13 @@ def clamp_requests(
     """
     # The new node is assumed to have the old instance type. `daemons` is what the DaemonSets request. A
     # resource missing from `planned` is not capped.
-    cuts = tuple(
-        cut
-        for name in sorted(wanted)
-        if (cut := _cut_for_resource(name, wanted, daemons, planned, actual))
-    )
+    planned, actual = planned or {}, actual or {}
+    cuts: tuple[ClampedResource, ...] = ()
+    for name in sorted(wanted.keys() & planned.keys()):
+        limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)
+        if wanted[name] > limit:
+            band = actual[name] - planned[name] if name in actual else None
+            cuts += (ClampedResource(name, wanted[name], limit, band),)
     if not cuts:
         return wanted, ClampResult()
     # If the DaemonSets use up a wanted resource, leave all requests unchanged. Capping that request at
@@ -212,20 +207,3 @@ def clamp_requests(
     exceeded = any(cut.exceeds_band for cut in cuts)
     outcome = ClampOutcome.BAND_EXCEEDED if exceeded else ClampOutcome.CLAMPED
     return {**wanted, **{cut.resource: cut.limit for cut in cuts}}, ClampResult(outcome, cuts)
-
-
-def _cut_for_resource(
-    name: str,
-    wanted: Resources,
-    daemons: Resources,
-    planned: Resources | None,
-    actual: Resources | None,
-) -> ClampedResource | None:
-    if planned is None or name not in planned:
-        return None
-    limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)
-    if wanted[name] <= limit:
-        return None
-    actual_amount = (actual or {}).get(name)
-    band = None if actual_amount is None else actual_amount - planned[name]
-    return ClampedResource(name, wanted[name], limit, band)

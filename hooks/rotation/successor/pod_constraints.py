@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.nodes import Node, Taint
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.selectors import Requirement
 from hooks.rotation.successor.requirements import (
@@ -115,6 +115,15 @@ def node_constraints_of(pod: Pod, old: Node) -> Iterator[NodeConstraint]:
         yield NodeConstraint(
             pod, keep_labels[key], ((Requirement(key, "In", (old.labels[key],)),),), implied=True
         )
+
+
+def daemon_runs_on(template: Pod, node: Node, taints: Iterable[Taint]) -> bool:
+    """Return whether a DaemonSet would run its Pod ``template`` on the node, if that has ``taints``."""
+    return (
+        not template.deleting
+        and first_untolerated_taint(template, taints) is None
+        and all(constraint.is_met(node) for constraint in node_constraints_of(template, node))
+    )
 
 
 def combine_pod_constraints(

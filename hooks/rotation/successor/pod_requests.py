@@ -129,14 +129,9 @@ def reschedulable_requests(pods: Iterable[Pod]) -> tuple[Resources, PodCounts]:
 
     Also return how many Pods were counted and skipped.
     """
-    counted = []
-    skipped: Counter[PodSkipReason] = Counter()
-    for pod in pods:
-        reason = pod_skip_reason(pod)
-        if reason is None:
-            counted.append(pod)
-        else:
-            skipped[reason] += 1
+    reasons = [(pod, pod_skip_reason(pod)) for pod in pods]
+    counted = [pod for pod, reason in reasons if reason is None]
+    skipped = Counter(reason for _, reason in reasons if reason is not None)
     # Resources that sum to zero are omitted. The order of `pods` does not matter.
     return total_requests(counted), PodCounts(len(counted), tuple(sorted(skipped.items())))
 

@@ -19,7 +19,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod, Toleration
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.selectors import Requirement
-from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
+from hooks.rotation.successor.node_fit import pods_without_partner
 from hooks.rotation.successor.placeholder_size import (
     expected_daemon_pods,
     unlisted_extended_resources,
@@ -104,15 +104,12 @@ def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | N
         if isinstance(problem := combine_pod_constraints(pool, old, [volumes_only]), str):
             return problem
     # A Pod can have a per-node affinity to a Pod that runs on another node.
-    for term, pod in {
-        t: p for p in reschedulable_pods(pods) for t in hostname_terms(p.affinity)
-    }.items():
-        if not any(term_matches_pod(term, other, doubt=True) for other in pods):
-            return (
-                f"Pod {pod.key} has a required affinity to a Pod on another node, so it cannot"
-                " run on a new node. Restart the Pod, or change the affinity from required to"
-                " preferred"
-            )
+    for pod in pods_without_partner(reschedulable_pods(pods), pods):
+        return (
+            f"Pod {pod.key} has a required affinity to a Pod on another node, so it cannot"
+            " run on a new node. Restart the Pod, or change the affinity from required to"
+            " preferred"
+        )
     return None
 
 
@@ -128,11 +125,9 @@ def _check_old_values_allowed(
         # The NodePool can forbid a value indirectly. For example, allowing only arm64 rules out the
         # instance type of an old amd64 node. Comparing the NodePool's requirements with the old node's
         # labels finds such conflicts.
-        rule = (
-            conflicting_requirement(key, old.labels, pool.requirements)
-            if same_as_old in label_requirements[key]
-            else None
-        )
+        if same_as_old not in label_requirements[key]:
+            continue
+        rule = conflicting_requirement(key, old.labels, pool.requirements)
         if rule is not None:
             return (
                 f"The node's Pods need {key}={old.labels[key]}, which implies"
@@ -153,11 +148,9 @@ def _check_other_instance_types(
     type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
     # This check is for rotations that delete the old node before the new node exists. In that order,
     # the new node's labels cannot be checked in time.
-    for key in (
-        label_requirements
-        if conflicting_requirement(type_key, old.labels, pool.requirements)
-        else ()
-    ):
+    if not conflicting_requirement(type_key, old.labels, pool.requirements):
+        return None
+    for key in label_requirements:
         if (
             is_determined_by(key, type_key)
             and key not in template_keys
@@ -192,11 +185,9 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
         requests = total_requests((pod,))
         # A device is unknown if the old NodeClaim's allocatable does not list it. Huge pages count as a
         # device. Fetch the NodeClaim only if the Pod requests a device.
-        for name in (
-            unlisted_extended_resources(claim(), requests)
-            if any(map(is_extended, requests))
-            else ()
-        ):
+        if not any(map(is_extended, requests)):
+            continue
+        for name in unlisted_extended_resources(claim(), requests):
             return (
                 f"Pod {pod.key} requests the resource {name}, which is missing from the "
                 "NodeClaim's status.allocatable. Karpenter would therefore provision no node for "

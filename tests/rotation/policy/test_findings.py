@@ -15,7 +15,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings, short_lead
+from hooks.rotation.policy.feasibility import short_lead
+from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings
 from hooks.rotation.policy.schedule import compute_schedule
 
 
