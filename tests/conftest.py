@@ -60,6 +60,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         ]
 
 
+def pytest_collection_finish() -> None:
+    """Keep the garbage collector from examining the modules and the tests again and again."""
+    gc.freeze()
+
+
 @pytest.fixture
 def rewrite_fixtures(request: pytest.FixtureRequest) -> bool:
     """Whether a fixture's expectations are written instead of held."""

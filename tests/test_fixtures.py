@@ -30,13 +30,14 @@ def test_a_call(hook: str, name: str, rewrite_fixtures: bool) -> None:
     assert found == fixture.expected, fixture.why
 
 
+@pytest.mark.slow_except(one_in=10)
 @every_fixture
 def test_a_world_that_could_exist(hook: str, name: str) -> None:
     fixture = load(hook, name)
     assert implausible(fixture) == fixture.unusual
 
 
-@pytest.mark.slow_except(one_in=5)
+@pytest.mark.slow_except(one_in=10)
 @every_fixture
 def test_the_same_world_gives_the_same_bytes(hook: str, name: str) -> None:
     fixture = load(hook, name)

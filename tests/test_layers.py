@@ -77,7 +77,7 @@ def copy_of_the_package(folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.slow_except(one_in=6)
+@pytest.mark.slow_except(one_in=12)
 @pytest.mark.parametrize(
     ("module", "statement", "broken"),
     [

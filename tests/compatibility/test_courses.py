@@ -53,7 +53,7 @@ def _outcome(kind: str, stored: Cluster, *, listen: bool) -> tuple[str, Json]:
         return CONTINUATIONS[kind](stored).to_rest(), {}
 
 
-@pytest.mark.slow_except(one_in=4)
+@pytest.mark.slow_except(one_in=8)
 @pytest.mark.parametrize(("kind", "stored", "course", "told"), [*_stored()])
 def test_what_a_release_began_takes_the_same_course(
     kind: str, stored: Cluster, course: str, told: Json | None

@@ -25,7 +25,7 @@ STORED = [
 ]
 
 
-@pytest.mark.slow_except(one_in=5)
+@pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize(("clusters", "stored"), STORED)
 def test_a_policy_means_what_it_meant(clusters: Path, stored: Json) -> None:
     with capture_logs():

@@ -319,14 +319,14 @@ def test_only_a_beginning_writes_and_only_denials_have_a_message() -> None:
         assert not (verdict.warnings and verdict.answer is Answer.DENY)
 
 
-@pytest.mark.slow_except(one_in=8)
+@pytest.mark.slow_except(one_in=20)
 @pytest.mark.parametrize("at", range(len(TABLE)), ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_a_table_without_a_row_gives_itself_away(at: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "TABLE", (*TABLE[:at], *TABLE[at + 1 :]))
     assert disagrees()
 
 
-@pytest.mark.slow_except(one_in=8)
+@pytest.mark.slow_except(one_in=20)
 @pytest.mark.parametrize("at", range(len(TABLE)), ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_a_row_that_never_matches_gives_itself_away(
     at: int, monkeypatch: pytest.MonkeyPatch
@@ -347,7 +347,7 @@ def swapped(at: int) -> tuple[Row, ...]:
     return (*TABLE[:at], TABLE[at + 1], TABLE[at], *TABLE[at + 2 :])
 
 
-@pytest.mark.slow_except(one_in=8)
+@pytest.mark.slow_except(one_in=20)
 @pytest.mark.parametrize("at", range(len(TABLE) - 1), ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_two_rows_the_other_way_round_give_themselves_away(
     at: int, monkeypatch: pytest.MonkeyPatch

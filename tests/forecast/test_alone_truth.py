@@ -36,6 +36,7 @@ def first_outage(changes: Sequence[Change], after: datetime) -> datetime | None:
     return None
 
 
+@pytest.mark.slow_except("one at a time-30s-True")
 @pytest.mark.parametrize(
     ("protection", "grace", "is_down"),
     [

@@ -187,7 +187,7 @@ LAGS = ((1, {"nodeclaims"}), (2, {"nodeclaims"}), (1, {"nodeclaims", "pods"}),
 """How many changes ago which groups of a request are shown."""
 
 
-@pytest.mark.slow_except("3-False", "7-False")
+@pytest.mark.slow_except("3-False")
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("after", range(len(HAPPY) + 1))
 def test_one_pass_that_lags_behind_one_event(late: bool, after: int) -> None:

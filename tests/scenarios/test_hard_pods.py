@@ -40,6 +40,7 @@ def _is_refused(stage: Pools, why: str) -> None:
     assert (stage.told("RotationStarted"), stage.pods("Pending")) == ([], [])
 
 
+@pytest.mark.slow
 def test_recreate_stops_when_the_pods_crash_on_the_new_node(stage: Pools) -> None:
     stage.pool()
     stage.app("a", "3", 3)
@@ -141,6 +142,7 @@ def test_recreate_keeps_a_node_with_a_device_that_karpenter_does_not_know(stage:
     _is_refused(stage, "requests the resource devices.kubevirt.io/kvm")
 
 
+@pytest.mark.slow
 def test_the_second_surge_waits_for_such_a_device_on_the_old_instance_type(stage: Pools) -> None:
     _virtual_machine(stage)
     stage.renew(surge={"readyTimeout": "5m", "retryBackoff": "10s", "failurePause": "10s"})

@@ -65,6 +65,7 @@ def test_recreate_leaves_the_other_replica_in_another_pool(stage: Pools) -> None
     assert (len(stage.pods("Running")), len(stage.pods("Pending"))) == (1, 1)
 
 
+@pytest.mark.slow
 def test_nobody_waits_for_a_pod_whose_only_node_is_gone(stage: Pools) -> None:
     stage.pool()
     stage.app("a", "3")
@@ -210,6 +211,7 @@ def test_a_pod_without_a_node_holds_other_workloads_only_where_it_would_take_the
     assert {pod["metadata"]["labels"]["app"] for pod in stage.pods("Running")} == {"pa-a", "pa-b"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("protection", "renewed"), [("720h", 1), ("1m", 2)])
 def test_a_pod_protected_beyond_the_deadline_holds_no_other_node(
     stage: Pools, protection: str, renewed: int
@@ -225,6 +227,7 @@ def test_a_pod_protected_beyond_the_deadline_holds_no_other_node(
     assert len(stage.told("DrainCannotEnd")) == 2 - renewed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("strategy", "held"), [("Recreate", "notReady"), ("Surge", None)])
 def test_only_a_surge_tries_a_pool_whose_last_nodes_did_not_join(
     stage: Pools, strategy: str, held: str | None

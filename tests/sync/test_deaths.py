@@ -36,6 +36,7 @@ def _rotate(walk: Walk) -> None:
     raise AssertionError("it did not come to its end")
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize(("late", "begins"), [(False, "RotationStarted"),
                                               (True, "ForcefulFallback")])  # fmt: skip
 @pytest.mark.parametrize("passes", range(PASSES))

@@ -75,6 +75,7 @@ def _steady() -> list[str]:
     ]
 
 
+@pytest.mark.slow_except(one_in=5)
 @pytest.mark.parametrize("name", _steady())
 def test_the_same_is_not_told_again(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -217,6 +218,7 @@ def test_an_opt_out_is_remembered_for_a_minute() -> None:
     assert answer["annotations"][names.ACTIVE_ROTATION] == "old"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [90, 700])
 def test_slow_reads_do_not_keep_the_last_in_line_from_its_turn(count: int) -> None:
     """Each pass gets 18 Nodes read; with 700 that takes longer than anything is remembered."""

@@ -73,7 +73,7 @@ def _events(live: Live) -> list[Json]:
     return [write for write in live.writes if "event" in write]
 
 
-@pytest.mark.slow_except(one_in=5)
+@pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize("name", sorted(set(UNTROUBLED) - AT_AN_EDGE))
 def test_a_repeated_request_tells_and_counts_nothing(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -86,7 +86,7 @@ def test_a_repeated_request_tells_and_counts_nothing(name: str) -> None:
     assert (lines, _events(live), counters(hook)) == ([], events, counted)
 
 
-@pytest.mark.slow_except(one_in=5)
+@pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize("name", sorted(set(UNTROUBLED) - AT_AN_EDGE))
 def test_two_replicas_count_one_request_once(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -98,7 +98,7 @@ def test_two_replicas_count_one_request_once(name: str) -> None:
     assert (_events(live), _sum(first, second)) == (events, counted)
 
 
-@pytest.mark.slow_except(one_in=5)
+@pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize("name", UNTROUBLED)
 def test_a_failing_event_api_changes_neither_answer_nor_counters(name: str) -> None:
     fixture = load(NODEPOOL, name)
@@ -144,6 +144,7 @@ def test_a_hanging_event_api_holds_a_pass_up_for_a_second_and_soon_no_more(tmp_p
     assert not server.was_waited_for
 
 
+@pytest.mark.slow
 def test_a_thousand_pools_come_and_go_without_leaving_series_behind() -> None:
     fixture = load(NODEPOOL, "karpenter-drains")
     clock = [0.0]
@@ -181,6 +182,7 @@ OUTCOMES = {
 """What an Event counts, in words of their own."""
 
 
+@pytest.mark.slow_except(one_in=10)
 @pytest.mark.parametrize("name", UNTROUBLED)
 def test_what_counts_is_what_was_announced(name: str) -> None:
     fixture = load(NODEPOOL, name)

@@ -80,6 +80,7 @@ def test_a_demo_that_is_ended_leaves_its_history_and_nothing_else(
     assert sorted(one.name for one in tmp_path.iterdir()) == ["history.jsonl", "tmp"]
 
 
+@pytest.mark.slow
 def test_an_output_that_is_full_is_told_of(tmp_path: Path) -> None:
     with Path("/dev/full").open("w") as full:
         flags = ("--pace", "0", "--output", "json")

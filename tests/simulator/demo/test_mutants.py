@@ -26,7 +26,7 @@ def demo(mutant: Mutant, folder: Path) -> Ran:
     return run(folder, "--output", "json", package=faulty, until=[mutant.found_by])
 
 
-@pytest.mark.slow_except("the-cordon-is-left-out", "the-placeholder-asks-for-nothing")
+@pytest.mark.slow_except("the-cordon-is-left-out")
 @pytest.mark.parametrize("mutant", EVERY, ids=lambda mutant: mutant.name.replace(" ", "-"))
 def test_it_is_found(mutant: Mutant, tmp_path: Path) -> None:
     ran = demo(mutant, tmp_path)
