@@ -16,7 +16,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
-from forecast.model.remedies import SHORT_OF_TIME
+from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.safety_status import drift_loop_of
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot

@@ -31,11 +31,11 @@ def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
     while unvisited and others:
         current = unvisited.pop()
         nodes = {claim.node_name for claim in fleet.observation(current, now).claims}
-        workloads = _reserved_by(current).union(*(workloads_on(fleet, node) for node in nodes))
+        workloads = reserved_by(current).union(*(workloads_on(fleet, node) for node in nodes))
         pods = (pod for node in nodes for pod in fleet.pods_on(node))
         elsewhere = {pod.node_name for pod in _related_pods(fleet, pods)} - nodes - {""}
         for name, other in list(others.items()):
-            if workloads & _reserved_by(other) or (
+            if workloads & reserved_by(other) or (
                 elsewhere and any(claim.node_name in elsewhere for claim in fleet.claims_of(name))
             ):
                 linked.add(name)
@@ -43,7 +43,8 @@ def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
     return frozenset(linked)
 
 
-def _reserved_by(pool: Pool) -> frozenset[str]:
+def reserved_by(pool: Pool) -> frozenset[str]:
+    """Return the workloads that the NodePool's lanes are moving, or have last moved."""
     return frozenset[str]().union(*(lane.workloads | lane.last_workloads for lane in pool.lanes))
 
 

@@ -14,6 +14,7 @@ from typing import Final, TypeAlias
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
+from forecast.model.linked_pools import reserved_by
 from forecast.model.nodes import existing_nodes_of
 from forecast.model.policy_changes import (
     SHORT_OF_TIME,
@@ -28,8 +29,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule
-
-__all__ = ["SHORT_OF_TIME", "Remedy", "Results", "find_remedies", "linked_groups", "with_policy"]
 
 Results: TypeAlias = Mapping[str, list[SimulatedNode]]
 """The simulated nodes of each NodePool, by NodePool name."""
@@ -98,8 +97,7 @@ def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolSt
     groups: list[tuple[set[str], set[int]]] = []
     for index, state in enumerate(states):
         workloads, members = set[str]().union(*(n.load.workloads for n in state.lives)), {index}
-        for lane in state.obs.pool.lanes:
-            workloads |= lane.workloads | lane.last_workloads
+        workloads |= reserved_by(state.obs.pool)
         for group in [group for group in groups if not workloads.isdisjoint(group[0])]:
             groups.remove(group)
             workloads |= group[0]

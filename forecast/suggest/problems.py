@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
-from forecast.model.remedies import SHORT_OF_TIME, Results
+from forecast.model.policy_changes import SHORT_OF_TIME
+from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
 from forecast.suggest.needs import Needs
 from hooks.rotation.model.codes import Code, ObjectCode

@@ -183,11 +183,9 @@ def pool_blocker(
     return None
 
 
-def claim_blocker(
-    situation: Situation, claim: Claim, checks: Iterable[ClaimCheck] = CLAIM_CHECKS
-) -> StartBlocker | None:
-    """Return the first reason why the NodeClaim cannot be rotated now, or None if all ``checks`` pass."""
-    for check in checks:
+def claim_blocker(situation: Situation, claim: Claim) -> StartBlocker | None:
+    """Return the first reason why the NodeClaim cannot be rotated now, or None if all checks pass."""
+    for check in CLAIM_CHECKS:
         if (blocker := check.run(situation, claim)) is not None:
             return blocker
     return None

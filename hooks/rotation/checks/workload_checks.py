@@ -79,17 +79,16 @@ def usual_surge_time(policy: Policy) -> timedelta:
 def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if this node's placeholder Pod and a pending one could take each other's node."""
     now, policy, claim = candidate.situation.now, candidate.situation.policy, candidate.claim
+    size, usual = candidate.size, usual_surge_time(policy)
+    surges = (
+        [other for other in candidate.situation.running if other.awaits_successor] if size else []
+    )
     rivals = [
         other.claim
-        for other in (candidate.situation.running if candidate.size else ())
-        if other.awaits_successor
-        and other.lane.successor_size
-        and may_take_each_others_node(other.lane.successor_size, candidate.size)
+        for other in surges
+        if other.lane.successor_size and may_take_each_others_node(other.lane.successor_size, size)
         # A surge that is taking unusually long may get no node at all, so it is not waited for.
-        and not (
-            isinstance(at := other.claim.started_at, datetime)
-            and now - at > usual_surge_time(policy)
-        )
+        if not (isinstance(at := other.claim.started_at, datetime) and now - at > usual)
     ]
     if not rivals:
         return None

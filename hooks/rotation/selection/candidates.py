@@ -34,12 +34,7 @@ def rotation_queue(situation: Situation) -> tuple[list[Claim], Counter[str], dat
     too young. The time is when the next skipped NodeClaim becomes due or may be retried, or None if
     unknown.
     """
-    policy, pool, schedule, now = (
-        situation.policy,
-        situation.pool,
-        situation.schedule,
-        situation.now,
-    )
+    policy, pool, now = situation.policy, situation.pool, situation.now
     skipped: Counter[str] = Counter()
     times: list[datetime] = []
     queue: list[Claim] = []
@@ -50,7 +45,7 @@ def rotation_queue(situation: Situation) -> tuple[list[Claim], Counter[str], dat
             continue
         skipped[blocker.counted_as] += 1
         young = blocker.skip is SkipReason.TOO_YOUNG
-        until = due_at(policy, pool, claim, schedule, now) if young else blocker.until
+        until = due_at(policy, pool, claim, situation.schedule, now) if young else blocker.until
         if until is not None and until > now:
             times.append(until)
     queue.sort(key=partial(queue_key, situation))

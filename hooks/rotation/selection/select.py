@@ -112,5 +112,6 @@ class _CachingSearch(Search):
     @override
     def _workload_blocker(self, candidate: Candidate) -> StartBlocker | None:
         # These checks read what concerns all Nodes, so they use the cache and the time of the whole sync.
-        known = self.candidate(candidate.claim).knowing(candidate.workloads, candidate.size)
-        return super()._workload_blocker(known)
+        if candidate.reader is not self._reader:
+            candidate = self.candidate(candidate.claim).knowing(candidate.workloads, candidate.size)
+        return super()._workload_blocker(candidate)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from forecast.model import causes
-from forecast.model.remedies import SHORT_OF_TIME
+from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.report import Report
 from forecast.selection import Selection
