@@ -37,9 +37,9 @@ from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
-from hooks.telemetry.calls import CountedApi, call_and_count
+from hooks.telemetry.calls import count_calls
 from hooks.telemetry.certificate import CertificateExpiryMetric
-from hooks.telemetry.drain_metrics import CountedDrainApi, EvictionMetrics, RolloutMetrics
+from hooks.telemetry.drain_metrics import EvictionMetrics, RolloutMetrics
 from hooks.telemetry.metrics import Metrics
 
 READINESS_TIMEOUT: Final = 2.0
@@ -63,12 +63,12 @@ def build_hook_app(
     """
     metrics, rollouts = Metrics(), RolloutMetrics()
     metrics.add(rollouts)
-    api = CountedApi(ApiClient(connection), metrics)
-    drain_api = CountedDrainApi(DrainApiClient(connection), metrics)
+    counted = count_calls(connection, metrics)
+    api, drain_api = ApiClient(counted), DrainApiClient(counted)
     sync_nodepool, after_hook = NodePoolSync(settings, api.within, clock, metrics=metrics), None
     if settings.history:
         history = HistoryWriter(
-            partial(_history_clients, connection, metrics),
+            partial(_history_clients, counted),
             clock,
             Retention(settings.history_max_age, settings.history_max_records),
         )
@@ -93,12 +93,9 @@ def build_hook_app(
     )
 
 
-def _history_clients(
-    connection: Connection, metrics: Metrics, seconds: float
-) -> tuple[Api, HistoryApi]:
+def _history_clients(connection: Connection, seconds: float) -> tuple[Api, HistoryApi]:
     limited = connection.within(time.monotonic() + seconds)
-    history = HistoryApi(limited, partial(call_and_count, metrics))
-    return CountedApi(ApiClient(limited), metrics), history
+    return ApiClient(limited), HistoryApi(limited)
 
 
 def build_eviction_app(
@@ -116,7 +113,7 @@ def build_eviction_app(
     metrics, evictions = Metrics(), EvictionMetrics()
     metrics.add(evictions)
     metrics.add(CertificateExpiryMetric(not_after))
-    api = CountedDrainApi(DrainApiClient(connection), metrics)
+    api = DrainApiClient(count_calls(connection, metrics))
     return create_app(
         settings,
         {},

@@ -14,7 +14,7 @@ import json
 import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Final
@@ -27,6 +27,7 @@ from urllib3.exceptions import HTTPError, ReadTimeoutError
 from hooks.cluster.credentials import Authorization, ClusterAccess
 from hooks.cluster.errors import Conflict, ListExpired, OutOfTime, Refused, Unavailable
 from hooks.cluster.patches import failed_test
+from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json, error_of, json_object
 from hooks.cluster.throttling import MAX_RETRIES, Retries
 from hooks.cluster.tls import verify_like_kubectl
@@ -62,6 +63,8 @@ class Connection:
     retries: Retries | None = None
     """How to wait for a busy API server. The servers leave this unset, and never wait."""
     accept: str = JSON
+    count: Callable[[str, Resource], AbstractContextManager[None]] = lambda *_: nullcontext()
+    """Takes a verb and a resource, and counts the enclosed API call in the metrics of a server."""
 
     def accepting(self, media_types: str) -> Connection:
         """Return a copy of this Connection that asks for another form of the objects, such as metadata."""

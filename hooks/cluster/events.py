@@ -17,7 +17,7 @@ from typing import Final, Protocol
 from hooks import names
 from hooks.cluster.errors import ClusterError, OutOfTime, Unavailable
 from hooks.cluster.responses import Json
-from hooks.cluster.verbs import EVENT_TIMEOUT
+from hooks.cluster.verbs import EVENT_TIMEOUT, TimedApi
 from hooks.lru import LRUCache
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
@@ -32,14 +32,8 @@ MAX_EVENTS_PER_SYNC: Final = 20
 """The maximum number of Events that a sync creates after its writes. The next sync creates the rest."""
 
 
-class EventApi(Protocol):
+class EventApi(TimedApi, Protocol):
     """The part of :class:`hooks.cluster.verbs.Api` that :class:`EventRecorder` needs to create Events."""
-
-    def briefly(self, seconds: float) -> EventApi:
-        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
-
-        If this client already has an earlier deadline, the copy keeps that deadline.
-        """
 
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event. Return False if an Event with the same name already exists."""

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Final, TypeVar
 
 from hooks import names
 from hooks.cluster.connection import Connection
@@ -21,8 +21,6 @@ from hooks.protocol.history import parse_node_inventory
 from hooks.rotation.model.durations import parse_timestamp
 
 T = TypeVar("T")
-Count: TypeAlias = Callable[[str, str, Callable[[], Any]], Any]
-"""A function that takes a verb, a resource and an API call. It makes the call and counts it."""
 
 _METADATA: Final = "application/json;as=PartialObjectMetadata{};g=meta.k8s.io;v=v1,application/json"
 
@@ -32,13 +30,13 @@ class HistoryApi:
     """Reads and writes the objects of the history. Every method raises a ClusterError if its call fails."""
 
     connection: Connection
-    count: Count
 
     def read_inventory(self, pool: str) -> tuple[NodeInventory | None, Json]:
         """Return a NodePool's inventory and its metadata, or None and ``{}`` if it does not exist."""
         path = NODEINVENTORIES.object_path(pool)
         try:
-            found = self._call("get", NODEINVENTORIES, lambda: self.connection.get(path))
+            with self.connection.count("get", NODEINVENTORIES):
+                found = self.connection.get(path)
         except NotFound:
             return None, {}
         inventory = parse_api_object(parse_node_inventory, f"NodeInventory {pool}", found)
@@ -53,16 +51,16 @@ class HistoryApi:
         brief = self.connection.accepting(_METADATA.format(""))
         if old is None:
             path, body = NODEINVENTORIES.collection_path(), inventory_manifest(new)
-            return self._call(
-                "create", NODEINVENTORIES, lambda: brief.create(path, body)["metadata"]
-            )
+            with brief.count("create", NODEINVENTORIES):
+                return dict(brief.create(path, body)["metadata"])
         path = NODEINVENTORIES.object_path(new.node_pool)
         changed = {uid for uid, _ in old.nodes.items() ^ new.nodes.items()}
         body = {
             "metadata": {"resourceVersion": meta["resourceVersion"]},
             "spec": _merge_patch(_json_with(old, changed), _json_with(new, changed)),
         }
-        return self._call("patch", NODEINVENTORIES, lambda: brief.merge(path, body)["metadata"])
+        with brief.count("patch", NODEINVENTORIES):
+            return dict(brief.merge(path, body)["metadata"])
 
     def delete_inventory(self, pool: str, meta: Json) -> None:
         """Delete an inventory, unless it has changed since ``meta`` was read."""
@@ -76,7 +74,8 @@ class HistoryApi:
         """Create a record. Return False if the record already exists."""
         path, body = ROTATIONRECORDS.collection_path(), record_manifest(record)
         try:
-            self._call("create", ROTATIONRECORDS, lambda: self.connection.create(path, body))
+            with self.connection.count("create", ROTATIONRECORDS):
+                self.connection.create(path, body)
         except AlreadyExists:
             return False
         return True
@@ -91,18 +90,13 @@ class HistoryApi:
 
     def _list(self, kind: Resource, pick: Callable[[Json], T]) -> list[T]:
         items = self.connection.accepting(_METADATA.format("List")).items(kind.collection_path())
-        return self._call("list", kind, lambda: [pick(item["metadata"]) for item in items])
+        with self.connection.count("list", kind):
+            return [pick(item["metadata"]) for item in items]
 
     def _delete(self, kind: Resource, name: str, uid: str, version: str | None) -> None:
-        path, connection = kind.object_path(name), self.connection
-        with suppress(NotFound, Conflict):
-            self._call(
-                "delete", kind, lambda: connection.delete(path, uid=uid, resource_version=version)
-            )
-
-    def _call(self, verb: str, kind: Resource, call: Callable[[], T]) -> T:
-        result: T = self.count(verb, kind.plural, call)
-        return result
+        path = kind.object_path(name)
+        with suppress(NotFound, Conflict), self.connection.count("delete", kind):
+            self.connection.delete(path, uid=uid, resource_version=version)
 
 
 def _stored_record(meta: Json) -> StoredRecord | None:

@@ -6,10 +6,12 @@ list. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
-from typing import Final, Protocol
+from typing import Final, Protocol, Self
+
+from typing_extensions import override
 
 from hooks.cluster.connection import PAGE_SIZE, Connection
 from hooks.cluster.errors import AlreadyExists, NotFound
@@ -28,23 +30,24 @@ EVENT_TIMEOUT: Final = 1.0
 """The timeout for creating one Event, in seconds."""
 
 
-class Api(Protocol):
-    """The API calls that the hook server can make during a NodePool sync.
+class TimedApi(Protocol):
+    """API calls with a deadline. Each raises a :class:`hooks.cluster.errors.ClusterError` if it fails."""
 
-    Every call raises a :class:`hooks.cluster.errors.ClusterError` if it fails.
-    """
-
-    def within(self, deadline: float) -> Api:
+    def within(self, deadline: float) -> Self:
         """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
 
         ``deadline`` is a value of ``time.monotonic``.
         """
 
-    def briefly(self, seconds: float) -> Api:
+    def briefly(self, seconds: float) -> Self:
         """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
 
         If this client already has an earlier deadline, the copy keeps that deadline.
         """
+
+
+class Api(TimedApi, Protocol):
+    """The API calls that the hook server can make during a NodePool sync."""
 
     def get_nodepool(self, name: str) -> Json | None:
         """Return the named NodePool, or None if it does not exist."""
@@ -104,56 +107,73 @@ class Api(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class ApiClient:
-    """Implements :class:`Api`, the API calls of a NodePool sync, on a real API server."""
+class BaseClient(TimedApi):
+    """Sends the API calls that the rotation and the graceful drain both make."""
 
     connection: Connection
 
-    def within(self, deadline: float) -> ApiClient:
-        """Return a copy of this client whose calls raise OutOfTime once ``deadline`` is reached.
-
-        ``deadline`` is a value of ``time.monotonic``.
-        """
+    @override
+    def within(self, deadline: float) -> Self:
         return replace(self, connection=self.connection.within(deadline))
 
-    def briefly(self, seconds: float) -> ApiClient:
-        """Return a copy of this client whose API calls must all finish within ``seconds`` from now.
-
-        If this client already has an earlier deadline, the copy keeps that deadline.
-        """
+    @override
+    def briefly(self, seconds: float) -> Self:
         deadline = self.connection.clock() + seconds
         return self.within(min(self.connection.deadline, deadline))
 
-    def get_nodepool(self, name: str) -> Json | None:
-        """Return the named NodePool, or None if it does not exist."""
-        return none_if_not_found(lambda: self.connection.get(NODEPOOLS.object_path(name)))
-
-    def get_nodeclaim(self, name: str) -> Json | None:
-        """Return the named NodeClaim, or None if it does not exist."""
-        return none_if_not_found(lambda: self.connection.get(NODECLAIMS.object_path(name)))
-
     def get_node(self, name: str) -> Json | None:
         """Return the named Node, or None if it does not exist."""
-        return none_if_not_found(lambda: self.connection.get(NODES.object_path(name)))
+        return self._get(NODES, name)
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
         """Return the named Pod, or None if it does not exist."""
-        return none_if_not_found(lambda: self.connection.get(PODS.object_path(name, namespace)))
+        return self._get(PODS, name, namespace)
 
-    def list_pods_on(self, node: str) -> list[Json]:
-        """Return the Pods of all namespaces that are bound to the named Node."""
-        if not node:
-            # An empty node name would select all unscheduled Pods.
-            return []
-        return self.list_all(PODS, f"spec.nodeName={escape_field_value(node)}")
+    def create_event(self, namespace: str, body: Json) -> bool:
+        """Create an Event. Return False if an Event with the same name already exists.
 
-    def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        """Return the named object of the given kind, or None if it does not exist.
-
-        Use this method for kinds that the hook server never writes, such as PersistentVolumes.
+        The timeout is one second, so that an Event API that hangs leaves time for the following writes.
         """
-        return none_if_not_found(lambda: self.connection.get(kind.object_path(name, namespace)))
+        connection = self.briefly(EVENT_TIMEOUT).connection
+        kind = event_resource_of(body["apiVersion"])
+        try:
+            with connection.count("create", kind):
+                connection.create(kind.collection_path(namespace), body)
+        except AlreadyExists:
+            return False
+        return True
 
+    def _get(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
+        try:
+            with self.connection.count("get", kind):
+                return self.connection.get(kind.object_path(name, namespace))
+        except NotFound:
+            return None
+
+
+class ApiClient(BaseClient, Api):
+    """Sends the API calls of a NodePool sync to a real API server."""
+
+    @override
+    def get_nodepool(self, name: str) -> Json | None:
+        return self._get(NODEPOOLS, name)
+
+    @override
+    def get_nodeclaim(self, name: str) -> Json | None:
+        return self._get(NODECLAIMS, name)
+
+    @override
+    def list_pods_on(self, node: str) -> list[Json]:
+        query = {"fieldSelector": f"spec.nodeName={escape_field_value(node)}"}
+        with self.connection.count("list", PODS):
+            # An empty node name would select all unscheduled Pods.
+            return list(self.connection.items(PODS.collection_path(), query)) if node else []
+
+    @override
+    def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
+        return self._get(kind, name, namespace)
+
+    @override
     def list_all(
         self,
         kind: Resource,
@@ -163,57 +183,25 @@ class ApiClient:
         namespace: str | None = None,
         labels: str = "",
     ) -> list[Json]:
-        """Return the objects of a kind that match the field selector ``fields`` and the selector ``labels``.
-
-        If ``most`` is given, return at most that many objects. Without ``namespace``, list all namespaces.
-        """
         selectors = {"fieldSelector": fields, "labelSelector": labels}
         query = {key: value for key, value in selectors.items() if value}
         if most is not None and most < PAGE_SIZE:
             query["limit"] = str(most)
-        return list(islice(self.connection.items(kind.collection_path(namespace), query), most))
+        with self.connection.count("list", kind):
+            return list(islice(self.connection.items(kind.collection_path(namespace), query), most))
 
+    @override
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch to a NodeClaim and return the patched NodeClaim.
+        with self.connection.count("patch", NODECLAIMS):
+            return self.connection.patch(NODECLAIMS.object_path(name), ops)
 
-        Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
-        """
-        return self.connection.patch(NODECLAIMS.object_path(name), ops)
-
+    @override
     def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch to a Node and return the patched Node.
+        with self.connection.count("patch", NODES):
+            return self.connection.patch(NODES.object_path(name), ops)
 
-        Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
-        """
-        return self.connection.patch(NODES.object_path(name), ops)
-
+    @override
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        """Delete a NodeClaim, provided that its UID and resourceVersion match.
-
-        Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
-        """
-        path = NODECLAIMS.object_path(name)
-        self.connection.delete(path, uid=uid, resource_version=resource_version)
-
-    def create_event(self, namespace: str, body: Json) -> bool:
-        """Create an Event. Return False if an Event with the same name already exists.
-
-        The timeout is one second, so that an Event API that hangs leaves time for the following
-        writes.
-        """
-        connection = self.briefly(EVENT_TIMEOUT).connection
-        try:
-            connection.create(
-                event_resource_of(body["apiVersion"]).collection_path(namespace), body
-            )
-        except AlreadyExists:
-            return False
-        return True
-
-
-def none_if_not_found(read: Callable[[], Json]) -> Json | None:
-    """Return the object that ``read`` fetches, or None if ``read`` raises NotFound."""
-    try:
-        return read()
-    except NotFound:
-        return None
+        with self.connection.count("delete", NODECLAIMS):
+            path = NODECLAIMS.object_path(name)
+            self.connection.delete(path, uid=uid, resource_version=resource_version)

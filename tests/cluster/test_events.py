@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime
+from typing import Self
 
 import pytest
 from typing_extensions import override
@@ -146,7 +147,7 @@ def test_all_that_follows_a_pass_takes_a_second_at_most() -> None:
 
     class Hasty(Live):
         @override
-        def briefly(self, seconds: float) -> Live:
+        def briefly(self, seconds: float) -> Self:
             spans.append(seconds)
             return self
 

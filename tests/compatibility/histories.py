@@ -53,7 +53,7 @@ class Recording(Continuation):
         """Write the history after each sync, as a hook server that has just started."""
         with ApiServer(self.store) as server, TemporaryDirectory() as folder:
             connection = connect(find_access(kubeconfig(Path(folder), server.url, {})))
-            api = HistoryApi(connection, lambda _verb, _kind, call: call())
+            api = HistoryApi(connection)
             writer = HistoryWriter(
                 lambda _: (self.cluster, api), self._clock, Retention(*RETENTION)
             )

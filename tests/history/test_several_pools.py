@@ -31,7 +31,7 @@ class Server:
     def __init__(self, stage: HistoryStage, second: int = 0, max_records: int = 5000) -> None:
         stage.chance, self.second = 0, second
         connection = _Connection("", urllib3.PoolManager(), lambda: None, respond=stage.call_api)
-        clients = ApiClient(connection), HistoryApi(connection, lambda _verb, _kind, call: call())
+        clients = ApiClient(connection), HistoryApi(connection)
         retention = Retention(timedelta(days=3650), max_records)
         self._writer = HistoryWriter(lambda _: clients, lambda: at(self.second), retention)
 

@@ -8,7 +8,7 @@ object with finalizers stays, marked, until somebody takes them off.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Self
 
 import jsonpatch
 
@@ -57,10 +57,10 @@ class Live:
         self.fault: Callable[[str, str], str | None] = lambda _verb, _name: None
         self._version = 1_000_000
 
-    def within(self, _deadline: float) -> Live:
+    def within(self, _deadline: float) -> Self:
         return self
 
-    def briefly(self, _seconds: float) -> Live:
+    def briefly(self, _seconds: float) -> Self:
         return self
 
     # --- reads ---

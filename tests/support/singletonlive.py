@@ -21,14 +21,6 @@ class SingletonLive(Live):
         self.objects |= {kind: dict(objects.get(kind, {})) for kind in (DEPLOYMENT, REPLICASET)}
 
     @override
-    def within(self, _deadline: float) -> SingletonLive:
-        return self
-
-    @override
-    def briefly(self, _seconds: float) -> SingletonLive:
-        return self
-
-    @override
     def _get(self, kind: str, name: str) -> Json | None:
         self.writes.append({"get": f"{kind}/{name}"})
         return super()._get(kind, name)
