@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from enum import StrEnum
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Final
@@ -151,10 +152,23 @@ def _parse_path(text: str) -> Path | None:
     return Path(text) if text else None
 
 
-def _parse_namespace(text: str) -> str:
-    if not _DNS_LABEL.fullmatch(text):
-        raise ValueError("must be the name of a namespace")
+def _parse_matching(pattern: re.Pattern[str], meaning: str, text: str) -> str:
+    if not pattern.fullmatch(text):
+        raise ValueError(f"must be {meaning}")
     return text
+
+
+def _parse_count(most: int, digits: int, text: str) -> int:
+    if not re.fullmatch("[0-9]+", text) or len(text) > digits or not 1 <= int(text) <= most:
+        raise ValueError(f"must be a whole number from 1 to {most}")
+    return int(text)
+
+
+def _parse_duration(example: str, text: str) -> timedelta:
+    try:
+        return parse_flag_duration(text)
+    except ValueError:
+        raise ValueError(f"must be a duration, like {example}") from None
 
 
 def _parse_bind(text: str) -> tuple[str, ...]:
@@ -186,12 +200,6 @@ def _check_address(text: str) -> None:
         raise ValueError('must be an address and a port, like ":8080" or "[::]:8080"')
 
 
-def _parse_threads(text: str) -> int:
-    if not re.fullmatch("[0-9]{1,3}", text) or not 1 <= int(text) <= MAX_THREADS:
-        raise ValueError(f"must be a whole number from 1 to {MAX_THREADS}")
-    return int(text)
-
-
 def _parse_body_limit(text: str) -> int:
     try:
         size = parse_quantity(text)
@@ -206,12 +214,6 @@ def _parse_log_level(text: str) -> str:
     if text.lower() not in LOG_LEVELS:
         raise ValueError(f"must be one of {', '.join(LOG_LEVELS)}")
     return text.lower()
-
-
-def _parse_placeholder_image(text: str) -> str:
-    if not _IMAGE.fullmatch(text):
-        raise ValueError("must be the name of an image")
-    return text
 
 
 def _parse_placeholder_labels(text: str) -> Mapping[str, str]:
@@ -271,45 +273,28 @@ def _split_pairs(text: str) -> list[tuple[str, object]]:
 
 
 def _parse_hook_timeout(text: str) -> timedelta:
-    try:
-        timeout = parse_flag_duration(text)
-    except ValueError:
-        raise ValueError("must be a duration, like 10s") from None
+    timeout = _parse_duration("10s", text)
     if not WRITE_DEADLINE_MARGIN < timeout <= timedelta(hours=1):
         raise ValueError("must be longer than 2s and at most 1h")
     return timeout
 
 
 def _parse_rollout_timeout(text: str) -> timedelta:
-    try:
-        timeout = parse_flag_duration(text)
-    except ValueError:
-        raise ValueError("must be a duration, like 10m") from None
+    timeout = _parse_duration("10m", text)
     if not timedelta(0) < timeout <= timedelta(days=1):
         raise ValueError("must be longer than 0s and at most 24h")
     return timeout
 
 
 def _parse_enabled_annotation(text: str) -> str:
-    if text and not _ANNOTATION_KEY.fullmatch(text):
-        raise ValueError("must be the key of an annotation")
-    return text
+    return text and _parse_matching(_ANNOTATION_KEY, "the key of an annotation", text)
 
 
 def _parse_history_max_age(text: str) -> timedelta:
-    try:
-        age = parse_flag_duration(text)
-    except ValueError:
-        raise ValueError("must be a duration, like 400d") from None
+    age = _parse_duration("400d", text)
     if not timedelta(hours=1) <= age <= timedelta(days=3650):
         raise ValueError("must be at least 1h and at most 3650d")
     return age
-
-
-def _parse_history_max_records(text: str) -> int:
-    if not re.fullmatch("[0-9]{1,6}", text) or not 1 <= int(text) <= MAX_RECORDS:
-        raise ValueError(f"must be a whole number from 1 to {MAX_RECORDS}")
-    return int(text)
 
 
 def _parse_switch(text: str) -> bool:
@@ -332,7 +317,7 @@ OPTIONS: Final = (
         names.NAMESPACE,
         "The namespace for the placeholder Pods, the idle Pods that make Karpenter provision "
         "replacement nodes.",
-        _parse_namespace,
+        partial(_parse_matching, _DNS_LABEL, "the name of a namespace"),
     ),
     Option(
         "bind",
@@ -346,7 +331,7 @@ OPTIONS: Final = (
         "threads",
         "8",
         "The number of requests that the server handles at the same time.",
-        _parse_threads,
+        partial(_parse_count, MAX_THREADS, 3),
     ),
     Option(
         "body_limit",
@@ -365,7 +350,7 @@ OPTIONS: Final = (
         "registry.k8s.io/pause:3.10",
         "The container image of the placeholder Pods, the idle Pods that make Karpenter "
         "provision replacement nodes. The container only needs to stay running.",
-        _parse_placeholder_image,
+        partial(_parse_matching, _IMAGE, "the name of an image"),
     ),
     Option(
         "placeholder_labels",
@@ -406,7 +391,7 @@ OPTIONS: Final = (
         "history_max_records",
         "5000",
         "The number of RotationRecords above which the oldest are deleted.",
-        _parse_history_max_records,
+        partial(_parse_count, MAX_RECORDS, 6),
     ),
     Option(
         "rollout_timeout",
@@ -497,9 +482,5 @@ def read_settings(environ: Mapping[str, str], only: Only | None = None) -> Setti
             problems.append(f"{option.variable} {error}, not {text[:80]!r}")
     if problems:
         raise SettingsError(tuple(problems))
-    return _build_settings(values)
-
-
-def _build_settings(values: Mapping[str, object]) -> Settings:
     build: Callable[..., Settings] = Settings
     return build(**values)

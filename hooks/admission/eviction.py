@@ -11,6 +11,7 @@ and patches finish before the request's deadline, and nothing else delays the re
 from __future__ import annotations
 
 import math
+import operator
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -41,11 +42,6 @@ EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 """An empty eviction request that is logged in place of an AdmissionReview that cannot be parsed."""
 
 
-def run_immediately(job: Callable[[], None]) -> None:
-    """Run ``job`` immediately, in the calling thread."""
-    job()
-
-
 @dataclass(slots=True)
 class EvictionReview:
     """The request handler of the eviction webhook, which allows or denies each Pod eviction."""
@@ -71,7 +67,7 @@ class EvictionReview:
         *,
         deadline: float,
         request_id: str = "",
-        afterwards: Callable[[Callable[[], None]], None] = run_immediately,
+        afterwards: Callable[[Callable[[], None]], None] = operator.call,
     ) -> bytes:
         """Return the AdmissionReview response that allows or denies the eviction in the request body.
 

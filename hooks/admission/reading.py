@@ -15,7 +15,7 @@ from typing import Final, TypeVar
 
 from hooks.cluster.drain import DrainApi
 from hooks.cluster.errors import ClusterError, OutOfTime
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment, EvictionCase, Kind, Node, Read, ReadFailure, ReplicaSet
 from hooks.drain.nodes import SPOT_INTERRUPTED, may_be_interrupted
@@ -71,8 +71,7 @@ class EvictionReader:
         api, node = self.api.briefly(NODE_READ_TIMEOUT), None
         # If only listing the Events fails or takes too long, the Node is returned as not interrupted.
         with suppress(ClusterError):
-            raw = api.get_node(name)
-            node = None if raw is None else parse_api_object(parse_node, f"Node {name}", raw)
+            node = parse_optional(parse_node, f"Node {name}", api.get_node(name))
             if node and may_be_interrupted(node):
                 # Compare UIDs. A Node name derived from an IP address may have belonged to another Node
                 # within the hour for which Events are kept.
@@ -83,9 +82,7 @@ class EvictionReader:
 
     def _read_replica_set(self, namespace: str, name: str) -> ReplicaSet | None:
         raw = self.api.get_replicaset(namespace, name)
-        return (
-            None if raw is None else parse_api_object(parse_replica_set, f"ReplicaSet {name}", raw)
-        )
+        return parse_optional(parse_replica_set, f"ReplicaSet {name}", raw)
 
     def _read_deployment(self, namespace: str, name: str) -> Deployment | None:
         raw = self.api.get_deployment(namespace, name)

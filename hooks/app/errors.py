@@ -72,19 +72,15 @@ def problem_of(error: Exception) -> Problem:
     )
     match error:
         case ShapeError():
+            field = error.field
             message = f"The server rejected the request, because its JSON is invalid ({error})."
-            return Problem(status, code, error.field, message)
         case ClusterError():
-            return Problem(status, code, field, str(error))
+            message = str(error)
         case HTTPException():
-            return Problem(status, code, field, error.description or error.name)
+            message = error.description or error.name
         case _:
-            return Problem(
-                status,
-                code,
-                field,
-                "An internal error occurred. Search the server's log for the request_id.",
-            )
+            message = "An internal error occurred. Search the server's log for the request_id."
+    return Problem(status, code, field, message)
 
 
 def error_response(error: Exception) -> Response:
@@ -92,28 +88,13 @@ def error_response(error: Exception) -> Response:
     problem = problem_of(error)
     log = structlog.get_logger()
     log_fields = {"request_id": g.request_id, "path": request.path}
+    details = {"code": problem.code, "field": problem.field, "message": problem.message}
     if problem.status == INTERNAL_SERVER_ERROR:
         log.error("request failed", **log_fields, exc_info=error)
+        details["request_id"] = g.request_id
     else:
-        log.warning(
-            "request refused",
-            **log_fields,
-            status=problem.status,
-            code=problem.code,
-            field=problem.field,
-            message=problem.message,
-        )
-    response = json_response(
-        {
-            "error": {
-                "code": problem.code,
-                "field": problem.field,
-                "message": problem.message,
-                **({"request_id": g.request_id} if problem.status == INTERNAL_SERVER_ERROR else {}),
-            }
-        },
-        problem.status,
-    )
+        log.warning("request refused", **log_fields, status=problem.status, **details)
+    response = json_response({"error": details}, problem.status)
     if isinstance(error, Unauthorized):
         response.headers["WWW-Authenticate"] = "Bearer"
     if isinstance(error, MethodNotAllowed):

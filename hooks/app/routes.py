@@ -7,6 +7,7 @@ TLS instead. :mod:`hooks.server` handles certificates and slow or malformed conn
 
 from __future__ import annotations
 
+import operator
 import time
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
@@ -53,12 +54,7 @@ class Reviewer(Protocol):
     """An admission webhook. It works like a :class:`Handler`, but can defer work until after the response."""
 
     def __call__(
-        self,
-        body: bytes,
-        *,
-        deadline: float,
-        request_id: str,
-        afterwards: Callable[[Callable[[], None]], None],
+        self, body: bytes, *, deadline: float, request_id: str, afterwards: Runner
     ) -> bytes:
         """Return the response body for one admission request.
 
@@ -123,7 +119,7 @@ def create_app(
             afterwards=jobs.append,
         )
         response = Response(answer, mimetype=JSON)
-        run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, _run_immediately)
+        run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, operator.call)
         for job in jobs:
             response.call_on_close(partial(run_in_background, job))
         return response
@@ -148,13 +144,9 @@ def create_app(
 
 
 def _call_when_sent(after_hook: Callable[[Runner], None], response: Response) -> Response:
-    run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, _run_immediately)
+    run_in_background = request.environ.get(BACKGROUND_RUNNER_KEY, operator.call)
     response.call_on_close(partial(after_hook, run_in_background))
     return response
-
-
-def _run_immediately(job: Callable[[], None]) -> None:
-    job()
 
 
 def _add_public_routes(app: Flask, ready: Callable[[], str | None], metrics: Metrics) -> None:

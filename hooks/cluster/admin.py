@@ -6,23 +6,21 @@ The hook server never uses this module. The hook server's own API calls are in
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Final, Self, TypeAlias
+from typing import Self, TypeAlias
 
 from hooks import names
+from hooks.cluster.bulk import patch_with_retries
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import find_access
-from hooks.cluster.errors import Conflict, NotFound, NotServed
-from hooks.cluster.patches import build_patch
+from hooks.cluster.errors import NotFound, NotServed
+from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
 from hooks.cluster.sweep import SweepResult, sweep_all
 from hooks.cluster.throttling import Retries
-
-MAX_PATCH_ATTEMPTS: Final = 4
-"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
+from hooks.cluster.verbs import ApiClient
 
 ComputeAnnotations: TypeAlias = Callable[[Json], Mapping[str, str | None]]
 """A function that takes the current object and returns the annotations to set. None removes a key."""
@@ -70,35 +68,18 @@ class AdminClient:
 
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
-        try:
-            return self.connection.get(NODECLAIMS.object_path(name))
-        except NotFound:
-            return None
+        return ApiClient(self.connection).get_nodeclaim(name)
 
     def annotate_nodepool(self, name: str, wanted: ComputeAnnotations) -> None:
-        """Update the annotations of the named NodePool, retrying if the patch conflicts.
-
-        ``wanted`` is a function that receives the current NodePool and returns the annotations to
-        set. A value of None removes that annotation.
-        """
-        with _hint_if_not_found(NODEPOOLS):
-            self._annotate(NODEPOOLS.object_path(name), wanted)
+        """Update the annotations of the named NodePool, retrying if the patch conflicts."""
+        self._annotate(NODEPOOLS, name, wanted)
 
     def annotate_nodeclaim(self, name: str, wanted: ComputeAnnotations) -> None:
-        """Update the annotations of the named NodeClaim, retrying if the patch conflicts.
-
-        ``wanted`` is a function that receives the current NodeClaim and returns the annotations to
-        set. A value of None removes that annotation.
-        """
-        with _hint_if_not_found(NODECLAIMS):
-            self._annotate(NODECLAIMS.object_path(name), wanted)
+        """Update the annotations of the named NodeClaim, retrying if the patch conflicts."""
+        self._annotate(NODECLAIMS, name, wanted)
 
     def sweep(self, namespace: str, *, dry_run: bool = False) -> SweepResult:
-        """Prepare for an uninstall by removing noderotation's annotations, labels, cordons and Pods.
-
-        The Pods are the placeholders in ``namespace``, which reserve capacity on new nodes. Raise
-        ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
-        """
+        """Prepare for an uninstall, as :func:`hooks.cluster.sweep.sweep_all` describes."""
         return sweep_all(self.connection, namespace, dry_run=dry_run)
 
     def _list(self, resource: Resource, pool: str | None = None) -> list[Json]:
@@ -109,30 +90,16 @@ class AdminClient:
             message = f"the cluster does not serve {resource.plural} of {resource.api_version}"
             raise NotServed(message) from error
 
-    def _annotate(
-        self, path: str, wanted: ComputeAnnotations, attempts: int = MAX_PATCH_ATTEMPTS
-    ) -> None:
-        current = self.connection.get(path)
-        ops = build_patch(current, annotations=wanted(current))
-        if not ops:
-            return
+    def _annotate(self, kind: Resource, name: str, wanted: ComputeAnnotations) -> None:
+        def make_patch(current: Json) -> list[Json]:
+            return build_patch(current, annotations=wanted(current))
+
         try:
-            self.connection.patch(path, ops)
-        except Conflict:
-            if attempts <= 1:
-                raise
-            self._annotate(path, wanted, attempts - 1)
-
-
-@contextmanager
-def _hint_if_not_found(kind: Resource) -> Iterator[None]:
-    """Extend a NotFound error with the ``kubectl get`` command that lists the valid names.
-
-    Users often pass the name of a RotationPolicy or a Node instead of a NodePool or a NodeClaim.
-    """
-    try:
-        yield
-    except NotFound as error:
-        raise NotFound(
-            f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
-        ) from error
+            path = kind.object_path(name)
+            current = self.connection.get(path)
+            patch_with_retries(self.connection, path, current, make_patch, MAX_PATCH_ATTEMPTS)
+        except NotFound as error:
+            # Users often pass the name of a RotationPolicy or a Node instead of a NodePool or a NodeClaim.
+            raise NotFound(
+                f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
+            ) from error

@@ -17,14 +17,14 @@ from typing import Final, TypeAlias
 from hooks.cluster.errors import Conflict, NotFound, Refused
 from hooks.cluster.events import EventRecorder
 from hooks.cluster.parsing import parse_api_object
-from hooks.cluster.patches import build_node_patch, build_patch
+from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.checks.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
-from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,
@@ -46,9 +46,6 @@ from hooks.rotation.state.node_marks import (
     protect_change,
     unprotect_change,
 )
-
-MAX_PATCH_ATTEMPTS: Final = 4
-"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 
 _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 _DENIAL_STATUSES: Final = frozenset({400, 403, 422})
@@ -125,7 +122,7 @@ class Applier:
             case DeleteRotatedClaim():
                 return self._delete_rotated_claim(write)
             case DeleteUnusedClaim():
-                return self._delete_unused_claim(write)
+                self._delete_unused_claim(write)
             case EmitEvent():
                 self._recorder.record(write)
         return None
@@ -188,13 +185,10 @@ class Applier:
     def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
         for _ in range(MAX_PATCH_ATTEMPTS):
             current = self._api.get_node(name)
-            change = (
-                compute_change(parse_api_object(parse_node, f"Node {name}", current))
-                if current is not None
-                else None
-            )
-            # There is nothing to patch if the Node was deleted or is already in the desired state.
-            operations = [] if current is None else build_node_patch(current, change)
+            if current is None:
+                return None
+            node = parse_api_object(parse_node, f"Node {name}", current)
+            operations = build_node_patch(current, compute_change(node))
             if not operations:
                 return None
             try:
@@ -211,6 +205,16 @@ class Applier:
         refusal, claim = delete_guard(self._reader, write)
         if refusal is not None or claim is None:
             return refusal or Reason.CLAIM_GONE
+        return self._delete_claim(claim)
+
+    def _delete_unused_claim(self, write: DeleteUnusedClaim) -> None:
+        unused = find_claim_to_delete(self._reader, write)
+        if unused is not None:
+            # A NodeClaim that was deleted or changed after the check is left alone. Karpenter
+            # consolidates the node if it stays empty.
+            self._delete_claim(unused)
+
+    def _delete_claim(self, claim: Claim) -> Reason | None:
         try:
             with _writing("delete", "NodeClaim", claim.name):
                 self._api.delete_nodeclaim(
@@ -220,21 +224,6 @@ class Applier:
             return Reason.CLAIM_GONE
         except Conflict:
             return Reason.CONFLICT
-        return None
-
-    def _delete_unused_claim(self, write: DeleteUnusedClaim) -> Reason | None:
-        unused = find_claim_to_delete(self._reader, write)
-        if unused is None:
-            return None
-        try:
-            with _writing("delete", "NodeClaim", unused.name):
-                self._api.delete_nodeclaim(
-                    unused.name, uid=unused.uid, resource_version=unused.resource_version
-                )
-        except (NotFound, Conflict):
-            # The NodeClaim was deleted or changed after the check, so leave it alone. Karpenter
-            # consolidates the node if it stays empty.
-            return None
         return None
 
 

@@ -6,7 +6,8 @@ changed or caused an error. :mod:`hooks.cluster.sweep` decides which objects to 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -97,54 +98,54 @@ class BulkEditor:
             return None
 
     def patch(self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]]) -> None:
-        """Apply the JSON Patch that ``make_patch`` computes for an object, and record the result.
-
-        An object that no longer exists is skipped.
-        """
+        """Apply the JSON Patch that ``make_patch`` computes for an object, and record the result."""
         name, namespace = _name_and_namespace(obj)
-        try:
-            ops = self._patch_with_retries(kind, obj, make_patch, self.attempts)
-        except NotFound:
-            return
-        except ClusterError as error:
-            self.failures.append(Failure(kind.name, name, str(error), namespace))
-            return
-        if ops:
-            self.changes.append(Change(kind.name, name, namespace, _changed_keys(ops)))
+        with self._noting_failure(kind, name, namespace):
+            if self.dry_run:
+                ops = make_patch(obj)
+            else:
+                path = kind.resource.object_path(name, namespace)
+                ops = patch_with_retries(self.connection, path, obj, make_patch, self.attempts)
+            if ops:
+                self.changes.append(Change(kind.name, name, namespace, _changed_keys(ops)))
 
     def delete(self, kind: Kind, obj: Json) -> None:
-        """Delete an object, provided that its UID is unchanged, and record the result.
-
-        An object that no longer exists is skipped.
-        """
+        """Delete an object, provided that its UID is unchanged, and record the result."""
         name, namespace = _name_and_namespace(obj)
-        try:
+        with self._noting_failure(kind, name, namespace):
             if not self.dry_run:
                 path = kind.resource.object_path(name, namespace)
                 self.connection.delete(path, uid=obj["metadata"]["uid"])
+            self.changes.append(Change(kind.name, name, namespace))
+
+    @contextmanager
+    def _noting_failure(self, kind: Kind, name: str, namespace: str | None) -> Iterator[None]:
+        """Record an error of the enclosed edit, unless the object no longer exists."""
+        try:
+            yield
         except NotFound:
             return
         except ClusterError as error:
             self.failures.append(Failure(kind.name, name, str(error), namespace))
-            return
-        self.changes.append(Change(kind.name, name, namespace))
 
-    def _patch_with_retries(
-        self, kind: Kind, obj: Json, make_patch: Callable[[Json], list[Json]], attempts: int
-    ) -> list[Json]:
-        ops = make_patch(obj)
-        if not ops or self.dry_run:
-            return ops
-        path = kind.resource.object_path(*_name_and_namespace(obj))
-        try:
-            self.connection.patch(path, ops)
-        except Conflict:
-            if attempts <= 1:
-                raise
-            return self._patch_with_retries(
-                kind, self.connection.get(path), make_patch, attempts - 1
-            )
-        return ops
+
+def patch_with_retries(
+    connection: Connection,
+    path: str,
+    obj: Json,
+    make_patch: Callable[[Json], list[Json]],
+    attempts: int,
+) -> list[Json]:
+    """Send and return the JSON Patch for ``obj``. After a conflict, read the object and start again."""
+    ops = make_patch(obj)
+    try:
+        if ops:
+            connection.patch(path, ops)
+    except Conflict:
+        if attempts <= 1:
+            raise
+        return patch_with_retries(connection, path, connection.get(path), make_patch, attempts - 1)
+    return ops
 
 
 def has_any_key(item: Json, keys: Collection[str]) -> bool:

@@ -28,6 +28,13 @@ def parse_api_object(
         ) from error
 
 
+def parse_optional(
+    parse: Callable[[dict[str, Any]], Value], what: str, live: dict[str, Any] | None
+) -> Value | None:
+    """Return ``parse(live)`` as :func:`parse_api_object` does, or None if the object does not exist."""
+    return None if live is None else parse_api_object(parse, what, live)
+
+
 def parse_named(parse: Callable[[dict[str, Any]], Value], kind: str, live: dict[str, Any]) -> Value:
     """Return ``parse(live)`` as :func:`parse_api_object` does, with the object's own name in any error."""
     name = (live.get("metadata") or {}).get("name", "")

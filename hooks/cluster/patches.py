@@ -8,11 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
+from typing import Final
 
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.state.node_marks import NodeChange
 
+MAX_PATCH_ATTEMPTS: Final = 4
+"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 NO_CHANGES: Mapping[str, str | None] = MappingProxyType({})
 
 

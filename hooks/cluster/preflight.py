@@ -11,14 +11,7 @@ from typing import Final
 
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, NotFound, NotServed, Refused
-from hooks.cluster.resources import (
-    KARPENTER,
-    NODECLAIMS,
-    NODEPOOLS,
-    POLICIES,
-    ROTATIONPOLICIES,
-    Resource,
-)
+from hooks.cluster.resources import KARPENTER, NODECLAIMS, NODEPOOLS, POLICIES, ROTATIONPOLICIES
 
 PROBE_NAME: Final = "noderotation-preflight"
 """The object name to request when checking the ``get`` permission.
@@ -66,8 +59,7 @@ def _missing_kind(connection: Connection) -> str | None:
         served = _served_resources(connection, group_path)
         for resource in required:
             if resource.plural not in served:
-                group = group_path.removeprefix("/apis/")
-                return f"the cluster does not serve {resource.plural} of {group}: {remedy}"
+                return f"the cluster does not serve {resource.plural} of {resource.api_version}: {remedy}"
     return None
 
 
@@ -81,20 +73,13 @@ def _served_resources(connection: Connection, group_path: str) -> frozenset[str]
 
 def _missing_permission(connection: Connection) -> str | None:
     for resource in (NODEPOOLS, NODECLAIMS):
-        refused = _probe_permission(connection, resource)
-        if refused is not None:
+        try:
+            connection.get(resource.object_path(PROBE_NAME))
+        except NotFound:
+            continue
+        except Refused as refused:
             return (
                 f"the hook server has no permission to get {resource.plural}: {refused.message}. Apply"
                 " the ClusterRole in manifests/hooks/rbac.yaml to grant the permission."
             )
-    return None
-
-
-def _probe_permission(connection: Connection, resource: Resource) -> Refused | None:
-    try:
-        connection.get(resource.object_path(PROBE_NAME))
-    except NotFound:
-        return None
-    except Refused as refused:
-        return refused
     return None

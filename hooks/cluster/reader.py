@@ -18,7 +18,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused, TooManyObjects
 from hooks.cluster.lists import ListQuery, SharedLists
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
@@ -87,15 +87,15 @@ class ApiReader:
 
     def pool(self, name: str) -> Pool | None:
         """Read the named NodePool from the API server. Return None if it does not exist."""
-        return _parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
+        return parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
 
     def claim(self, name: str) -> Claim | None:
         """Read the named NodeClaim from the API server. Return None if it does not exist."""
-        return _parse_optional(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
+        return parse_optional(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
 
     def node(self, name: str) -> Node | None:
         """Read the named Node from the API server. Return None if it does not exist."""
-        return _parse_optional(parse_node, f"Node {name}", self.api.get_node(name))
+        return parse_optional(parse_node, f"Node {name}", self.api.get_node(name))
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are bound to the named Node."""
@@ -110,7 +110,7 @@ class ApiReader:
         Use this method for placeholder Pods, which reserve capacity for the Pods of a node that is
         being replaced.
         """
-        return _parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
+        return parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
@@ -133,7 +133,7 @@ class ApiReader:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
         resource = _CONTROLLERS.get(kind)
         obj = None if resource is None else self.api.get_one(resource, name, namespace)
-        return _parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
+        return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
 
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
@@ -149,7 +149,7 @@ class ApiReader:
     def daemon_set(self, namespace: str, name: str) -> Pod | None:
         """Return the Pod that the named DaemonSet would create, or None if the DaemonSet does not exist."""
         obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
-        return _parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
+        return parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
@@ -199,7 +199,7 @@ class ApiReader:
         if cached is not None:
             return cached
         claim = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, volume.claim, pod.namespace)
-        name = _parse_optional(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
+        name = parse_optional(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
         obj = self._get_optional(resources.PERSISTENTVOLUMES, name) if name else None
         # The PersistentVolumeClaim (PVC) is unbound, the PVC or the PersistentVolume is missing, or
         # RBAC forbids reading one of them.
@@ -216,7 +216,7 @@ class ApiReader:
         The limits come from the CSINode object. Return None if the CSINode is missing, or if RBAC
         forbids reading it.
         """
-        return _parse_optional(
+        return parse_optional(
             parse_volume_limits, f"CSINode {node}", self._get_optional(resources.CSINODES, node)
         )
 
@@ -232,7 +232,7 @@ class ApiReader:
         obj = (
             self._get_optional(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
         )
-        parsed = _parse_optional(parse_deployment, f"Deployment {deployment}", obj)
+        parsed = parse_optional(parse_deployment, f"Deployment {deployment}", obj)
         # If the Deployment is missing or RBAC forbids reading it, assume that the rollout is
         # allowed. There is no rollout if the Deployment's settings prevent a new Pod from starting
         # first, or if the Deployment has opted out.
@@ -283,7 +283,3 @@ def _if_allowed(read: Callable[[], Value]) -> Value | None:
         if refused.status != HTTPStatus.FORBIDDEN:
             raise
         return None
-
-
-def _parse_optional(parse: Callable[[object], Value], what: str, obj: Json | None) -> Value | None:
-    return None if obj is None else parse_api_object(parse, what, obj)

@@ -7,6 +7,7 @@ exception from :mod:`hooks.cluster.errors`. The response formats are those of ku
 from __future__ import annotations
 
 import json
+from http import HTTPStatus
 from typing import Any, Final, TypeAlias
 
 from hooks.cluster.errors import (
@@ -25,12 +26,6 @@ Json: TypeAlias = dict[str, Any]
 
 MAX_MESSAGE_LENGTH: Final = 500
 """The maximum number of characters to keep from an error message of the API server."""
-BAD_REQUEST: Final = 400
-NOT_FOUND: Final = 404
-CONFLICT: Final = 409
-GONE: Final = 410
-TOO_MANY_REQUESTS: Final = 429
-INTERNAL_SERVER_ERROR: Final = 500
 UNKNOWN_KIND_MESSAGE: Final = "the server could not find the requested resource"
 """The message that kube-apiserver returns when an API group exists but lacks the requested kind."""
 
@@ -49,18 +44,18 @@ def error_of(path: str, status: int, body: bytes) -> ClusterError:
     message = _one_line(str(parsed.get("message") or body.decode(errors="replace")))
     details = parsed.get("details")
     details = details if isinstance(details, dict) else {}
-    if status == NOT_FOUND:
+    if status == HTTPStatus.NOT_FOUND:
         return _error_for_404(path, parsed, details, message)
-    if status == CONFLICT:
+    if status == HTTPStatus.CONFLICT:
         exists = parsed.get("reason") == "AlreadyExists"
         return AlreadyExists(message) if exists else Conflict(message)
     if (
-        status in {GONE, TOO_MANY_REQUESTS}
-        or status >= INTERNAL_SERVER_ERROR
-        or status < BAD_REQUEST
+        status in {HTTPStatus.GONE, HTTPStatus.TOO_MANY_REQUESTS}
+        or status >= HTTPStatus.INTERNAL_SERVER_ERROR
+        or status < HTTPStatus.BAD_REQUEST
     ):
         text = f"the API server is not available ({status}): {message}"
-        if status == GONE:
+        if status == HTTPStatus.GONE:
             meta = parsed.get("metadata")
             return ListExpired(
                 text, str(meta.get("continue") or "") if isinstance(meta, dict) else ""

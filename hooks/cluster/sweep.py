@@ -12,7 +12,7 @@ changes, and the caller reports the result.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
@@ -23,7 +23,7 @@ from hooks.cluster.bulk import BulkEditor, Change, Failure, Kind, has_any_key
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, MalformedObject, NotFound, NotServed
 from hooks.cluster.parsing import parse_named
-from hooks.cluster.patches import build_node_patch, build_patch
+from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
 from hooks.cluster.resources import (
     DECORATORCONTROLLERS,
     DEPLOYMENTS,
@@ -64,8 +64,6 @@ REPLICASET: Final = Kind("ReplicaSet", REPLICASETS)
 
 STARTUP_SWEEP_TIMEOUT: Final = 60.0
 """The time limit of the cleanup at startup, in seconds. Objects that are not reached are left unchanged."""
-MAX_PATCH_ATTEMPTS: Final = 4
-"""How many times a patch is tried. After a conflict, the object is read again and the patch recomputed."""
 MARKER_KEYS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
 """The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
 CLOSED_KEYS: Final = (names.CLOSED, names.CLOSED_AT)
@@ -113,7 +111,7 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
     # Leftover annotations on a NodePool are removed by the next sync of that NodePool, not here.
     annotated_pools = editor.list_with_keys(NODEPOOL, POOL_KEYS)
     pools = None if annotated_pools is None else _parse_pools(editor, annotated_pools)
-    if annotated_pools is None or pools is None:
+    if pools is None:
         # Without the NodePools' active-rotation annotations, nothing can be identified as stale.
         return _result(editor)
     for pod in pods:
@@ -148,26 +146,19 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         )
     editor = BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
     # Clean the NodePools first, each with a single patch.
-    for pool in editor.list_with_keys(NODEPOOL, POOL_KEYS) or []:
-        editor.patch(NODEPOOL, pool, lambda obj: build_patch(obj, annotations=_removals(POOL_KEYS)))
+    _remove_annotations(editor, NODEPOOL, POOL_KEYS)
     for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
         _delete_placeholder(editor, pod)
     for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
         editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
-    for claim in editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []:
-        editor.patch(
-            NODECLAIM, claim, lambda obj: build_patch(obj, annotations=_removals(CLAIM_KEYS))
-        )
+    _remove_annotations(editor, NODECLAIM, CLAIM_KEYS)
     # Only the uninstall cleans up Deployments and ReplicaSets. The hook server has no permission to
     # list them, and their annotations may still be in use when the hook server starts.
     # The Deployment controller copies a Deployment's annotations to its ReplicaSets and never
     # removes them there. `kubectl rollout undo` would copy them back to the Deployment.
     for kind in (DEPLOYMENT, REPLICASET):
         # The annotations are removed even during a rollout. Kubernetes continues that rollout.
-        for workload in editor.list_with_keys(kind, DRAIN_KEYS) or []:
-            editor.patch(
-                kind, workload, lambda obj: build_patch(obj, annotations=_removals(DRAIN_KEYS))
-            )
+        _remove_annotations(editor, kind, DRAIN_KEYS)
     return _result(editor)
 
 
@@ -273,5 +264,6 @@ def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> 
     return build_patch(obj, annotations=record_attempt_end(ClaimState.FAILED, now))
 
 
-def _removals(keys: Iterable[str]) -> dict[str, str | None]:
-    return dict.fromkeys(sorted(keys))
+def _remove_annotations(editor: BulkEditor, kind: Kind, keys: Collection[str]) -> None:
+    for obj in editor.list_with_keys(kind, keys) or []:
+        editor.patch(kind, obj, partial(build_patch, annotations=dict.fromkeys(sorted(keys))))

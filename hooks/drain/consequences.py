@@ -87,7 +87,7 @@ def build_verdict(
         announcements=consequences.announcements,
         # If the Pod's Deployment has been read, also report the Deployment's invalid annotations.
         findings=validate_annotations(deployment, facts.terms) if deployment else (),
-        deployment=_name(deployment) if deployment else "",
+        deployment=deployment.key if deployment else "",
         counts=consequences.counts,
     )
 
@@ -150,9 +150,9 @@ def timed_out(facts: Facts) -> Consequences:
 
     The webhook allows the eviction in this case.
     """
-    since = _since(facts)
+    since = facts.tracking.stamp
     return _warn(
-        f"The rollout of Deployment {_name(facts.deployment)}, requested at {since}, did not complete"
+        f"The rollout of Deployment {facts.deployment.key}, requested at {since}, did not complete"
         f" within {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
@@ -167,7 +167,7 @@ def denied_too_long(facts: Facts) -> Consequences:
     pod, since = facts.pod, facts.case.remembered.denied_since or facts.terms.now
     return _warn(
         f"Pod {pod.namespace}/{pod.name} has waited for a rollout of Deployment"
-        f" {_name(facts.deployment)} since {format_stamp(since.replace(microsecond=0))}, which exceeds"
+        f" {facts.deployment.key} since {format_stamp(since.replace(microsecond=0))}, which exceeds"
         f" the timeout of {format_span(timeout_of(facts.deployment, facts.terms))}. {NOT_PROTECTED}"
     )
 
@@ -196,7 +196,7 @@ def is_successor(facts: Facts) -> Consequences:
     The new Pod must stay, because the Deployment controller is about to remove the old Pod.
     """
     cause = "This Pod is a replacement, and cannot be evicted until the original Pod is gone."
-    return _deny(facts, cause, _since(facts))
+    return _deny(facts, cause, facts.tracking.stamp)
 
 
 def already_rolled(facts: Facts) -> Consequences:
@@ -206,7 +206,7 @@ def already_rolled(facts: Facts) -> Consequences:
     """
     # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
-        f"An earlier rollout of Deployment {_name(facts.deployment)} did not replace this Pod, "
+        f"An earlier rollout of Deployment {facts.deployment.key} did not replace this Pod, "
         f"and the webhook does not restart a Deployment twice for the same Pod. {NOT_PROTECTED}"
     )
 
@@ -221,7 +221,7 @@ def no_successor_first(facts: Facts) -> Consequences:
     # emitted once for that request instead. The Deployment's sync hook then cancels the request.
     note, event_key = (
         describe_obstacle(deployment),
-        _since(facts) if facts.is_tracked else facts.pod.uid,
+        facts.tracking.stamp if facts.is_tracked else facts.pod.uid,
     )
     event = build_event(deployment, names.DRAIN_IMPOSSIBLE, event_key, note, facts.terms.now)
     return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
@@ -237,7 +237,7 @@ def describe_obstacle(deployment: Deployment) -> str:
         f" because of the Deployment's setting in {field.value}. {ADVICE[field]}" if field else ""
     )
     return (
-        f"Deployment {_name(deployment)} will have downtime when its only Pod is evicted. A "
+        f"Deployment {deployment.key} will have downtime when its only Pod is evicted. A "
         f"replacement Pod cannot start first{advice}."
     )
 
@@ -249,16 +249,12 @@ def in_progress(facts: Facts) -> Consequences:
     attempt.
     """
     if facts.has_two_ready and facts.deployment.ready_not_available:
-        return _deny(
-            facts,
-            "The eviction is delayed until the replacement Pod has been Ready for minReadySeconds.",
-            _since(facts),
+        cause = (
+            "The eviction is delayed until the replacement Pod has been Ready for minReadySeconds."
         )
-    return _deny(
-        facts,
-        "The eviction is delayed because the replacement Pod is not Ready yet.",
-        _since(facts),
-    )
+    else:
+        cause = "The eviction is delayed because the replacement Pod is not Ready yet."
+    return _deny(facts, cause, facts.tracking.stamp)
 
 
 def adopt_rollout(facts: Facts) -> Consequences:
@@ -343,7 +339,7 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
     deployment, terms = facts.deployment, facts.terms
     until = facts.tracking.until or _new_request_time(facts) + timeout_of(deployment, terms)
     return Consequences(
-        f"{MESSAGE_PREFIX}: {cause} The wait for a new Pod of Deployment {_name(deployment)}"
+        f"{MESSAGE_PREFIX}: {cause} The wait for a new Pod of Deployment {deployment.key}"
         f" began at {since} and"
         f" times out at {format_stamp(until)}.",
         counts=not facts.is_for_another_pod,
@@ -352,19 +348,6 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
 
 def _warn(text: str) -> Consequences:
     return Consequences(warnings=(f"{MESSAGE_PREFIX}: {text}",))
-
-
-def _name(deployment: Deployment) -> str:
-    return f"{deployment.namespace}/{deployment.name}"
-
-
-def _since(facts: Facts) -> str:
-    """Return when the webhook requested a rollout of the Deployment, as an RFC 3339 string.
-
-    Return "" if the Deployment's ``restarted-at`` annotation is missing or invalid.
-    """
-    since = facts.tracking.since
-    return format_stamp(since) if since else ""
 
 
 def _new_request_stamp(facts: Facts) -> str:

@@ -204,6 +204,11 @@ class Deployment:
     """The ``withdrawn-at`` annotation: when a rollout request last ended before its rollout started."""
     rollout_timeout: Span = None
 
+    @property
+    def key(self) -> str:
+        """The namespace and name, such as ``shop/web``."""
+        return f"{self.namespace}/{self.name}"
+
 
 @dataclass(frozen=True, slots=True)
 class ReadFailure:

@@ -141,7 +141,7 @@ def _cancel_with(outcome: Outcome) -> Callable[[View], Step]:
     """
 
     def build_step(view: View) -> Step:
-        key = f"{view.deployment.uid} {_since(view) or _invalid_value_id(view)} {outcome}"
+        key = f"{view.deployment.uid} {view.tracking.stamp or _invalid_value_id(view)} {outcome}"
         # If `restarted-at` is invalid, it is unknown whether a rollout was started for it.
         never_rolled = view.tracking.since is not None and not view.has_rolled
         withdrawn = format_stamp(view.terms.now) if never_rolled else None
@@ -159,7 +159,7 @@ def _complete(view: View) -> Step:
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
-            f"The rollout requested at {_since(view)} was undone, probably by a GitOps"
+            f"The rollout requested at {view.tracking.stamp} was undone, probably by a GitOps"
             " tool. No replacement is coming, so Pod"
             f" {survivor.pod.name} can now be evicted. Configure your GitOps tool to"
             f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
@@ -178,7 +178,7 @@ def _complete(view: View) -> Step:
     note = (
         "noderotation requested a rollout to replace the Deployment's Pod before its"
         " eviction. The rollout began at "
-        f"{_since(view)} and completed after {format_span(took)}."
+        f"{view.tracking.stamp} and completed after {format_span(took)}."
     )
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
 
@@ -186,7 +186,7 @@ def _complete(view: View) -> Step:
 def _time_out(view: View) -> Step:
     timeout = timeout_of(view.deployment, view.terms)
     note = (
-        f"The rollout requested at {_since(view)} did not complete within {format_span(timeout)}, so"
+        f"The rollout requested at {view.tracking.stamp} did not complete within {format_span(timeout)}, so"
         " the old Pod can now be evicted. Check why the replacement Pod is not available."
     )
     return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _elapsed(view))
@@ -200,18 +200,18 @@ def _give_up(view: View) -> Step:
     note, now = describe_obstacle(view.deployment), view.terms.now
     # The eviction webhook may already have created this Event, so the metrics count this outcome even if
     # the Event exists. A completion or timeout is only counted when its Event is created.
-    event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, _since(view), note, now)
+    event = build_event(view.deployment, names.DRAIN_IMPOSSIBLE, view.tracking.stamp, note, now)
     return replace(_cancel_with(Outcome.IMPOSSIBLE)(view), announcements=(event,))
 
 
 def _end_with_event(view: View, outcome: Outcome, reason: str, note: str, took: timedelta) -> Step:
-    event = build_event(view.deployment, reason, _since(view), note, view.terms.now)
+    event = build_event(view.deployment, reason, view.tracking.stamp, note, view.terms.now)
     return Step(clear=True, ending=Ending(outcome, event.name, took), announcements=(event,))
 
 
 def _start_rollout(view: View) -> Step:
     """Return a Step that starts a rollout by patching the Pod template, like ``kubectl rollout restart``."""
-    since, deployment = _since(view), view.deployment
+    since, deployment = view.tracking.stamp, view.deployment
     rolled_for = (names.DRAIN_ROLLED_FOR, since)
     note = (
         "noderotation began a rolling restart, so that a new Pod is Ready before the Deployment's"
@@ -226,15 +226,6 @@ def _start_rollout(view: View) -> Step:
         resync_after=min(RESYNC, _time_left(view)),
         announcements=(triggered_event(deployment, since, note, view.terms.now),),
     )
-
-
-def _since(view: View) -> str:
-    """Return when the webhook requested a rollout of the Deployment, as an RFC 3339 string.
-
-    Return "" if the Deployment's ``restarted-at`` annotation is missing or invalid.
-    """
-    since = view.tracking.since
-    return format_stamp(since) if since else ""
 
 
 def _invalid_value_id(view: View) -> str:

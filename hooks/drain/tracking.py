@@ -48,6 +48,11 @@ class Tracking:
     until: datetime | None = None
     """When the rollout request times out. From then on, evictions are no longer denied."""
 
+    @property
+    def stamp(self) -> str:
+        """When the request was made, as an RFC 3339 string, or "" if the request is absent or invalid."""
+        return format_stamp(self.since) if self.since else ""
+
 
 def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
     """Return the state and time limit of the eviction webhook's request to roll out the Deployment."""

@@ -15,11 +15,10 @@ from typing_extensions import TypedDict
 from hooks.history.manifests import json_name
 from hooks.history.model import NodeInventory, RotationRecord
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.records import STORED_YEARS
 from hooks.protocol.validation import from_object
 
 _CONFIG: Final = ConfigDict(alias_generator=json_name)
-_YEARS: Final = range(1970, 9000)
-"""The years that a stored time may have. The range leaves room to add any duration to the time."""
 
 
 @with_config(_CONFIG)
@@ -52,7 +51,7 @@ def parse_node_inventory(value: object) -> NodeInventory:
 
 def _check_times(value: object, path: str) -> None:
     if isinstance(value, datetime):
-        if value.tzinfo is None or value.year not in _YEARS:
+        if value.tzinfo is None or value.year not in STORED_YEARS:
             found = value.isoformat()
             raise ShapeError(path, f"is {found}, but should be a time like 2026-01-31T02:00:00Z")
     elif isinstance(value, dict | tuple):

@@ -55,23 +55,15 @@ def without_nulls(value: object) -> object:
     return {key: part for key, part in value.items() if part is not None}
 
 
-def _only_value(value: object, message: str) -> AfterValidator:
-    """Return a validator for a field whose only allowed value is ``value``.
-
-    Any other value raises an error with the text ``message``. A ``Literal`` type is not enough, because
-    it would accept 0 for False and True for 1.
-    """
-
-    def check(actual: object) -> object:
-        if actual != value:
-            raise PydanticCustomError("only", "{says}", {"says": message})
-        return actual
-
-    return AfterValidator(check)
+def _require_one(value: int) -> int:
+    # A Literal type is not enough, because it would accept True for 1.
+    if value != 1:
+        raise PydanticCustomError("only", "must be 1")
+    return value
 
 
 AlwaysOne = Annotated[
-    int, _only_value(1, "must be 1"), WithJsonSchema({"type": "integer", "enum": [1]})
+    int, AfterValidator(_require_one), WithJsonSchema({"type": "integer", "enum": [1]})
 ]
 Day = Literal["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 

@@ -20,7 +20,7 @@ from hooks.rotation.model.records import DriftProbe, Failures, Move
 
 Record = TypeVar("Record", Move, Failures, DriftProbe, PullRecord)
 
-_YEARS: Final = range(1970, 9000)
+STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
 
 
@@ -44,7 +44,9 @@ def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be 
 def _has_valid_times(value: object) -> bool:
     if is_dataclass(value):
         return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
-    return not isinstance(value, datetime) or (value.tzinfo is not None and value.year in _YEARS)
+    return not isinstance(value, datetime) or (
+        value.tzinfo is not None and value.year in STORED_YEARS
+    )
 
 
 def valid_record(kind: type[Record], text: str | None) -> Record | None:

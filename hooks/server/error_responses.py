@@ -16,7 +16,6 @@ from gunicorn.http.errors import (
     ParseException,
     UnsupportedTransferCoding,
 )
-from typing_extensions import override
 
 MAX_MESSAGE_LENGTH: Final = 200
 """The maximum number of characters in an error message. The parser's messages quote the client's input."""
@@ -25,17 +24,9 @@ MAX_MESSAGE_LENGTH: Final = 200
 class Busy(ParseException):
     """The error that rejects a large request (HTTP 503) because queued requests use too much memory."""
 
-    @override
-    def __str__(self) -> str:
-        return "The server has too many queued requests. Retry later."
-
 
 class LargeBody(ParseException):
     """The error that rejects a request (HTTP 413) because its chunked body exceeds the maximum body size."""
-
-    @override
-    def __str__(self) -> str:
-        return "The request body exceeds the server's size limit."
 
 
 ERROR_STATUSES: Final = (

@@ -10,6 +10,7 @@ from __future__ import annotations
 import ssl
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime
 from logging import ERROR, WARNING
 from pathlib import Path
@@ -84,16 +85,10 @@ def not_after(context: ssl.SSLContext, cert: Path) -> float | None:
     try:
         client.load_verify_locations(cert)
         for step in (client_side.do_handshake, server_side.do_handshake, client_side.do_handshake):
-            _advance_handshake(step)
+            # Each side runs until it finishes or needs data from the other side.
+            with suppress(ssl.SSLWantReadError):
+                step()
         peer_cert = client_side.getpeercert()
     except (OSError, ValueError):
         return None
     return float(ssl.cert_time_to_seconds(str((peer_cert or {})["notAfter"])))
-
-
-def _advance_handshake(step: Callable[[], None]) -> None:
-    """Run one side of an in-memory TLS handshake until it finishes or needs data from the other side."""
-    try:
-        step()
-    except ssl.SSLWantReadError:
-        return

@@ -18,7 +18,6 @@ from typing import Final
 from gunicorn.glogging import Logger
 from gunicorn.http.errors import ParseException
 from gunicorn.workers.gthread import TConn
-from typing_extensions import override
 
 from hooks.server.certificates import Certificates
 from hooks.server.error_responses import build_error_response
@@ -33,14 +32,6 @@ At the limit, a new handshake aborts the oldest one, so stalled clients cannot l
 
 _PLAIN_HTTP_REASON: Final = "HTTP_REQUEST"
 """OpenSSL's error reason for a client that sends plain HTTP to a TLS port."""
-
-
-class PlainRequest(ParseException):
-    """The error that is reported to a client that sent a plain HTTP request to the TLS port."""
-
-    @override
-    def __str__(self) -> str:
-        return "This port accepts only HTTPS requests."
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,8 +128,11 @@ class Handshakes:
         host = str(host).removeprefix("::ffff:")
         self.log.info("Refused a TLS connection from %s: %s", host, description)
         if error.reason == _PLAIN_HTTP_REASON:
+            response = build_error_response(
+                ParseException("This port accepts only HTTPS requests.")
+            )
             try:
                 # Bypass the TLS layer, because this client does not use TLS.
-                socket.socket.send(conn.sock, build_error_response(PlainRequest()))
+                socket.socket.send(conn.sock, response)
             except OSError:
                 self.log.debug("Failed to send an error response to a client.")

@@ -150,10 +150,10 @@ class WholeRequestWorker(BufferedThreadWorker):
                 conn, LimitRequestHeaders("The request headers exceed the server's size limit.")
             )
         elif progress is Progress.TOO_LARGE:
-            self._reject(conn, LargeBody())
+            self._reject(conn, LargeBody("The request body exceeds the server's size limit."))
         elif progress is Progress.READY:
             if len(incoming.data) > SMALL_REQUEST and self.unread() > self.buffer_limit:
-                self._reject(conn, Busy())
+                self._reject(conn, Busy("The server has too many queued requests. Retry later."))
             else:
                 del self._reading[conn]
                 self.poller.unregister(conn.sock)

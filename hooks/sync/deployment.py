@@ -19,7 +19,7 @@ from hooks import names
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
 from hooks.cluster.errors import Conflict, NotFound, OutOfTime
 from hooks.cluster.events import EVENT_CACHE_SIZE, EVENT_RETRY_SYNCS, EventCache, EventRecorder
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.drain.model import Deployment, DrainContext, RemainingPod
 from hooks.drain.progress import SHORT_RESYNC, Ending, Step, confirm_step, next_step
 from hooks.drain.reasons import Stage
@@ -64,7 +64,7 @@ class DeploymentSync:
         step = next_step(
             deployment, terms, begun=self.begun.get(_request_key(deployment)) is not None
         )
-        self.log.log_findings(_name(deployment), step.findings, request_id)
+        self.log.log_findings(deployment.key, step.findings, request_id)
         if step.patch is not None or step.ending is not None:
             step = self._confirm_and_apply(deployment, terms, self.within(deadline), request_id)
         return render(step)
@@ -79,16 +79,14 @@ class DeploymentSync:
         namespace, name = deployment.namespace, deployment.name
         # Metacontroller's copy of the Deployment may be stale, so decide again from a fresh copy.
         raw = api.get_deployment(namespace, name)
-        live = (
-            None if raw is None else parse_api_object(parse_deployment, f"Deployment {name}", raw)
-        )
+        live = parse_optional(parse_deployment, f"Deployment {name}", raw)
         if raw is None or live is None or live.uid != deployment.uid:
             return confirm_step(None, terms)
         step = confirm_step(live, terms, begun=self.begun.get(_request_key(live)) is not None)
         if step.stage is Stage.COMPLETED:
             step = next_step(live, terms, begun=True, survivor=_read_remaining_pod(live, api))
         if step.ending is not None and self._is_first_ending(_request_key(live), step.ending):
-            self._report_ending(_name(live), step, step.ending, api, request_id)
+            self._report_ending(live.key, step, step.ending, api, request_id)
         if step.patch is None:
             return step
         try:
@@ -163,12 +161,7 @@ def _read_remaining_pod(deployment: Deployment, api: DrainApi) -> RemainingPod |
     for pod in own_pods:
         if pod.ready and not pod.terminating:
             node = api.get_node(pod.node_name)
-            return RemainingPod(
-                pod,
-                None
-                if node is None
-                else parse_api_object(parse_node, f"Node {pod.node_name}", node),
-            )
+            return RemainingPod(pod, parse_optional(parse_node, f"Node {pod.node_name}", node))
     # The Deployment's status may still count the old Pod after its eviction has been allowed. So if
     # all Pods are terminating, return the Pod whose eviction caused the rollout, without a Node.
     old_pods = [pod for pod in own_pods if pod.uid == deployment.last_pod_uid]
@@ -196,10 +189,6 @@ def render(step: Step) -> bytes:
     if step.resync_after is not None:
         response["resyncAfterSeconds"] = to_seconds(step.resync_after)
     return json.dumps(response, separators=(",", ":")).encode()
-
-
-def _name(deployment: Deployment) -> str:
-    return f"{deployment.namespace}/{deployment.name}"
 
 
 def _request_key(deployment: Deployment) -> str:

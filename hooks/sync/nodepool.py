@@ -114,16 +114,7 @@ class NodePoolSync:
         """
         request = parse_sync(body)
         now = self.clock()
-        obs = observe(
-            request,
-            now,
-            suspended=self.settings.suspend,
-            namespace=self.settings.namespace,
-            image=self.settings.placeholder_image,
-            labels=self.settings.placeholder_labels,
-            annotations=self.settings.placeholder_annotations,
-            examined=self.examined.known(now),
-        )
+        obs = observe(request, now, self.settings, self.examined.known(now))
         api, lanes = self.within(deadline), lanes_to_sync(obs)
         decisions = list[Decision]()
         try:

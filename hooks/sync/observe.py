@@ -9,30 +9,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime
 from operator import attrgetter
-from types import MappingProxyType
 
 from hooks.protocol.nodepool_request import SyncRequest
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.observation import Observation
+from hooks.settings import Settings
 
 
 def observe(
-    request: SyncRequest,
-    now: datetime,
-    *,
-    suspended: bool,
-    namespace: str,
-    image: str,
-    examined: Mapping[str, NodeCheckResult],
-    labels: Mapping[str, str] = MappingProxyType({}),
-    annotations: Mapping[str, str] = MappingProxyType({}),
+    request: SyncRequest, now: datetime, settings: Settings, examined: Mapping[str, NodeCheckResult]
 ) -> Observation:
     """Collect the objects of a NodePool sync request, the time and the settings into one ``Observation``.
 
-    ``namespace``, ``image``, ``labels`` and ``annotations`` configure the placeholder Pods.
     ``examined`` maps the UID of each NodeClaim that was recently skipped for rotation to the reason.
     """
-    by_name = attrgetter("name")
+    by_name, namespace = attrgetter("name"), settings.namespace
     # Only Pods in noderotation's own namespace count as placeholder Pods or pre-pull Pods.
     pods = sorted((pod for pod in request.placeholders if pod.namespace == namespace), key=by_name)
     return Observation(
@@ -44,10 +35,10 @@ def observe(
         nodes=tuple(sorted(request.nodes, key=by_name)),
         placeholders=tuple(pod for pod in pods if pod.pull_status is None),
         pre_pull_pods=tuple(pod for pod in pods if pod.pull_status is not None),
-        suspended=suspended,
+        suspended=settings.suspend,
         namespace=namespace,
-        image=image,
-        placeholder_labels=labels,
-        placeholder_annotations=annotations,
+        image=settings.placeholder_image,
+        placeholder_labels=settings.placeholder_labels,
+        placeholder_annotations=settings.placeholder_annotations,
         examined=examined,
     )

@@ -12,7 +12,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import Conflict, NotFound, NotServed, Refused
 from hooks.cluster.history import HistoryApi
-from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.parsing import parse_named, parse_optional
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
 from hooks.history.coverage import LONG_SILENCE
@@ -96,8 +96,7 @@ class PoolHistory:
 
     def _read_pool(self, api: Api) -> Pool | None:
         found = api.get_nodepool(self.ledger.pool)
-        what = f"NodePool {self.ledger.pool}"
-        return None if found is None else parse_api_object(parse_nodepool, what, found)
+        return parse_optional(parse_nodepool, f"NodePool {self.ledger.pool}", found)
 
     def _create_records(self, clients: Clients) -> Refused | NotServed | None:
         """Create the records that are ready, and return the last refusal. Refused records stay due."""
@@ -128,7 +127,7 @@ class PoolHistory:
 
 
 def _parse_claim(found: Json) -> Claim:
-    return parse_api_object(parse_nodeclaim, f"NodeClaim {found['metadata']['name']}", found)
+    return parse_named(parse_nodeclaim, "NodeClaim", found)
 
 
 def _events_about(api: Api, uid: str) -> list[tuple[str, str]]:

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from prometheus_client.metrics_core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
 from hooks.telemetry import definitions
+from hooks.telemetry.families import Labels, gauge_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,9 +29,6 @@ class CertificateExpiryMetric(Collector):
     @override
     def collect(self) -> Iterator[Family]:
         """Yield the certificate expiry gauge for a scrape. It has no sample if the expiry is unknown."""
-        metric = definitions.CERTIFICATE_NOT_AFTER
-        family = GaugeMetricFamily(metric.name, metric.help_text)
         expires_at = self.not_after()
-        if expires_at is not None:
-            family.add_metric((), expires_at)
-        yield family
+        values: dict[Labels, float] = {} if expires_at is None else {(): expires_at}
+        yield gauge_of(definitions.CERTIFICATE_NOT_AFTER, values)

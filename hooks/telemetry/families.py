@@ -1,4 +1,4 @@
-"""Stores histogram data, and converts counters and histograms into prometheus_client metric families.
+"""Stores histogram data, and converts values into prometheus_client metric families.
 
 :mod:`hooks.telemetry.metrics` and :mod:`hooks.telemetry.drain_metrics` collect the values, and
 :mod:`hooks.telemetry.definitions` names the metrics.
@@ -14,12 +14,24 @@ from collections.abc import Mapping
 from itertools import accumulate
 from typing import TypeAlias
 
-from prometheus_client.metrics_core import CounterMetricFamily, HistogramMetricFamily
+from prometheus_client.metrics_core import (
+    CounterMetricFamily,
+    GaugeMetricFamily,
+    HistogramMetricFamily,
+)
 from prometheus_client.metrics_core import Metric as Family
 
 from hooks.telemetry import definitions
 
 Labels: TypeAlias = tuple[str, ...]
+
+
+def gauge_of(metric: definitions.Metric, values: Mapping[Labels, float]) -> Family:
+    """Return a Prometheus gauge family with one series for each combination of label values."""
+    family = GaugeMetricFamily(metric.name, metric.help_text, labels=metric.labels)
+    for labels, value in values.items():
+        family.add_metric(labels, value)
+    return family
 
 
 def counter_of(metric: definitions.Metric, values: Mapping[Labels, int]) -> Family:

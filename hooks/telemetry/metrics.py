@@ -11,7 +11,7 @@ completed rotation, is counted only once.
 from __future__ import annotations
 
 import time
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
@@ -19,7 +19,6 @@ from threading import Lock
 from typing import Final
 
 from prometheus_client import CollectorRegistry, generate_latest
-from prometheus_client.metrics_core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
@@ -30,7 +29,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.telemetry import definitions
-from hooks.telemetry.families import Distribution, Labels, counter_of, histogram_of
+from hooks.telemetry.families import Distribution, Labels, counter_of, gauge_of, histogram_of
 from hooks.telemetry.gauges import gauge_values_of, halt_labels_of
 
 POOL_METRICS_TTL: Final = 600.0
@@ -103,8 +102,8 @@ class Metrics(Collector):
         self._clock = clock
         self._lock = Lock()
         self._pools: dict[str, _PoolMetrics] = {}
-        self._hook_durations: dict[Labels, Distribution] = {}
-        self._hook_bytes: dict[Labels, Distribution] = {}
+        self._hook_durations = defaultdict[Labels, Distribution](lambda: Distribution(HOOK_BOUNDS))
+        self._hook_bytes = defaultdict[Labels, Distribution](lambda: Distribution(BYTE_BOUNDS))
         self._calls: Counter[Labels] = Counter()
         self._registry = CollectorRegistry()
         self._registry.register(self)
@@ -159,11 +158,9 @@ class Metrics(Collector):
         ``size`` is in bytes, and is None if the request body was not read.
         """
         with self._lock:
-            _distribution_for(self._hook_durations, (hook, str(status)), HOOK_BOUNDS).observe(
-                seconds
-            )
+            self._hook_durations[hook, str(status)].observe(seconds)
             if size is not None:
-                _distribution_for(self._hook_bytes, (hook,), BYTE_BOUNDS).observe(size)
+                self._hook_bytes[hook,].observe(size)
 
     def count_api_call(self, verb: str, resource: str, result: str) -> None:
         """Count one finished call to the API server."""
@@ -205,41 +202,18 @@ class Metrics(Collector):
         yield from families
 
 
-def _distribution_for(
-    by_labels: dict[Labels, Distribution], labels: Labels, bounds: tuple[float, ...]
-) -> Distribution:
-    """Return the histogram that ``by_labels`` stores for the label values ``labels``.
-
-    If there is none yet, add an empty histogram with the bucket limits ``bounds``.
-    """
-    if labels not in by_labels:
-        by_labels[labels] = Distribution(bounds)
-    return by_labels[labels]
-
-
 def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
-    values_by_pool = {
-        name: gauge_values_of(pool.figures)
-        for name, pool in pools.items()
-        if pool.reason is not None
-    }
+    reasons = {name: pool.reason for name, pool in pools.items() if pool.reason is not None}
+    values = {name: gauge_values_of(pools[name].figures) for name in reasons}
     for metric in definitions.POOL_GAUGES:
-        family = GaugeMetricFamily(metric.name, metric.help_text, labels=metric.labels)
-        for name, values in values_by_pool.items():
-            family.add_metric((name,), values[metric])
-        yield family
-    info = definitions.HALT_INFO
-    family = GaugeMetricFamily(info.name, info.help_text, labels=info.labels)
-    for name, pool in pools.items():
-        if pool.figures.halt is not None:
-            family.add_metric((name, *halt_labels_of(pool.figures.halt)), 1.0)
-    yield family
-    reason = definitions.REASON
-    family = GaugeMetricFamily(reason.name, reason.help_text, labels=reason.labels)
-    for name, pool in pools.items():
-        if pool.reason is not None:
-            family.add_metric((name, pool.reason.value), 1.0)
-    yield family
+        yield gauge_of(metric, {(name,): values[name][metric] for name in values})
+    halts: dict[Labels, float] = {
+        (name, *halt_labels_of(pool.figures.halt)): 1.0
+        for name, pool in pools.items()
+        if pool.figures.halt is not None
+    }
+    yield gauge_of(definitions.HALT_INFO, halts)
+    yield gauge_of(definitions.REASON, {(name, reasons[name].value): 1.0 for name in reasons})
 
 
 def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:

@@ -10,6 +10,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.sync.observe import observe
 from tests.protocol.recorded import body, syncs
+from tests.support.calls import settings_from
 
 T = TypeVar("T")
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
@@ -24,14 +25,13 @@ def recorded() -> SyncRequest:
 
 
 def seen(request: SyncRequest, *, suspended: bool = False) -> Observation:
-    return observe(
-        request,
-        NOW,
-        suspended=suspended,
+    settings = replace(
+        settings_from({}),
+        suspend=suspended,
         namespace=NAMESPACE,
-        image="registry.example/pause:1",
-        examined={"uid-1": NodeCheckResult(workloads=frozenset({"web"}))},
+        placeholder_image="registry.example/pause:1",
     )
+    return observe(request, NOW, settings, {"uid-1": NodeCheckResult(workloads=frozenset({"web"}))})
 
 
 def test_everything_of_the_request_and_the_settings_is_there() -> None:

@@ -22,6 +22,7 @@ from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.state.records import to_annotation
 from hooks.sync.observe import observe
+from tests.support.calls import settings_from
 from tests.support.live import Live
 from tests.support.scene import deleted, idle, mark, named, pending, pool, where
 from tests.support.world import World, nodeclaim, nodepool, policy
@@ -55,8 +56,8 @@ def decided(
     live: Live | None = None,
 ) -> Decision:
     body = json.dumps(world.request()).encode()
-    obs = observe(parse_sync(body), now, suspended=False, namespace=names.NAMESPACE,
-                  image="pause", examined=dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT)))  # fmt: skip
+    examined = dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT))
+    obs = observe(parse_sync(body), now, settings_from({}), examined)
     return decide(obs, ApiReader(live or Live(world.live()), names.NAMESPACE))
 
 
