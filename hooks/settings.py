@@ -107,7 +107,6 @@ class Settings:
 
         The value is Metacontroller's timeout for the hook, minus a safety margin.
         """
-        # A write that is sent after this time might take effect when the next sync has already started.
         return self.hook_timeout - WRITE_DEADLINE_MARGIN
 
 

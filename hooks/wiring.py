@@ -129,8 +129,7 @@ def prepare_cluster(settings: Settings, connection: Connection, now: datetime) -
     Return a one-line message if the check fails, for example because a CRD or a permission is missing.
     Otherwise return None.
 
-    The cleanup removes stale annotations, labels and placeholder Pods (Pods that make Karpenter provision a
-    replacement node). The cleanup is best effort: its failures are only logged.
+    The cleanup is best effort: its failures are only logged.
     """
     problem = preflight(connection)
     if problem is not None:

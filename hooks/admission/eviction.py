@@ -58,7 +58,6 @@ class EvictionReview:
 
     def __post_init__(self) -> None:
         """Create the cache of Pods whose eviction was denied."""
-        # The cache keeps its entries for longer than the rollout timeout.
         self.memory = DenialMemory(self.settings.rollout_timeout)
 
     def __call__(

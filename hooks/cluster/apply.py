@@ -100,8 +100,6 @@ class Applier:
                     RefusedWrite(write, essential, *denied.request, error.status, error.message)
                 )
                 refusal = Reason.WRITE_REFUSED if essential else None
-            # A write is refused if its preconditions no longer apply, or if it conflicts with
-            # another update.
             if refusal is not None:
                 # The writes that were already sent are never rolled back, not even after an error.
                 return refusal
@@ -233,7 +231,6 @@ def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
     ``claim`` names the old NodeClaim whose rotation added them. Return None if there is nothing to
     remove, or if the Node's ``surge-for`` annotation names a different NodeClaim.
     """
-    # Leave the Node unchanged if it is annotated for the rotation of another NodeClaim.
     if node.surge_for is not None and node.surge_for != claim:
         return None
     return unprotect_change(node)

@@ -60,11 +60,11 @@ class MalformedObject(ClusterError):
     """The API server returned an object that cannot be parsed as its kind, so the object cannot be used."""
 
 
-# Also raised for HTTP 429, a failed connection and a response body that is not JSON.
 class TooManyObjects(ClusterError, ListTooLongError):
     """A list has reached its limit, so the rest of its objects were not read."""
 
 
+# Also raised for HTTP 429, a failed connection and a response body that is not JSON.
 class Unavailable(ClusterError):
     """The API server gave no usable response (such as HTTP 5xx or a timeout), so retry later.
 

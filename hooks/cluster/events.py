@@ -69,7 +69,6 @@ class EventCache:
         """
         if self.is_done(name):
             return False
-        # After a temporary failure, the next `pause` calls with this name return False.
         skips = self._remaining_skips.get(name)
         if not skips:
             return True
@@ -82,7 +81,6 @@ class EventCache:
 
     def fail(self, name: str) -> None:
         """Record that creating the named Event failed temporarily, in order to delay its retry."""
-        # `should_create` now returns False for this name `pause` times.
         self._remaining_skips.put(name, self._pause)
 
     def count(self, name: str) -> bool:
@@ -143,7 +141,6 @@ class EventRecorder:
         wait before a retry.
         """
         name = body["metadata"]["name"]
-        # Skip an Event that is known to exist, was rejected, or is waiting for a retry.
         if not self._cache.should_create(name):
             return True
         created: bool | None = None

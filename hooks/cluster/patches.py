@@ -42,10 +42,8 @@ def build_patch(
     changes = [
         *_metadata_ops(observed, "annotations", annotations),
         *_metadata_ops(observed, "labels", labels),
-        # True sets a Node's `spec.unschedulable`, and False removes the field.
         *(() if unschedulable is None else _cordon_ops(observed, cordoned=unschedulable)),
         *(() if closed is None else _taint_ops(observed, closed=closed)),
-        # The timestamp is set on a Deployment's Pod template, as `kubectl rollout restart` does.
         *(() if restarted_at is None else _restart_ops(observed, restarted_at)),
     ]
     return [_version_test(observed), *changes] if changes else []

@@ -67,8 +67,7 @@ class ApiReader:
     """Reads the cluster objects that the rotation logic needs from the API server, and parses them.
 
     This class implements :class:`hooks.rotation.model.reader.Reader`. Every method raises
-    ClusterError if its API call fails. ``namespace`` is where noderotation creates placeholder
-    Pods, which reserve capacity for the Pods of a node that is being replaced.
+    ClusterError if its API call fails. ``namespace`` has the placeholder Pods.
     """
 
     api: Api
@@ -78,11 +77,7 @@ class ApiReader:
     shared: SharedLists | None = None
 
     def briefly(self) -> ApiReader:
-        """Return a copy of this reader whose API calls must all finish within two seconds from now.
-
-        Use the copy for optional reads, such as those that add detail to an Event, so that they
-        leave the sync enough time for its writes.
-        """
+        """Return a copy of this reader whose API calls must all finish within two seconds from now."""
         return replace(self, api=self.api.briefly(OPTIONAL_READ_TIMEOUT))
 
     def pool(self, name: str) -> Pool | None:
@@ -105,11 +100,7 @@ class ApiReader:
         )
 
     def placeholder(self, name: str) -> Pod | None:
-        """Read the named Pod from noderotation's namespace. Return None if it does not exist.
-
-        Use this method for placeholder Pods, which reserve capacity for the Pods of a node that is
-        being replaced.
-        """
+        """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
         return parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:

@@ -1,7 +1,5 @@
 """Removes the annotations, labels and placeholder Pods that noderotation has left in a cluster.
 
-A placeholder Pod reserves capacity for the Pods of a node that is being rotated.
-
 :func:`sweep_stale` runs when the hook server starts, and cleans up after rotations that are no
 longer active. :func:`sweep_all` removes everything when noderotation is uninstalled. Neither
 function changes annotations or cordons that a user has set.
@@ -125,7 +123,6 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
         reopen = node["metadata"]["name"] in left_closed
         editor.patch(NODE, node, partial(_stale_node_patch, pools=pools, reopen=reopen))
     for claim in claims:
-        # Mark a NodeClaim as failed if it appears to be in rotation but its rotation is not active.
         editor.patch(NODECLAIM, claim, lambda obj: _fail_if_orphaned_patch(obj, pools, now))
     return _result(editor)
 
@@ -133,8 +130,8 @@ def sweep_stale(connection: Connection, namespace: str, now: datetime) -> SweepR
 def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) -> SweepResult:
     """Prepare for an uninstall by removing noderotation's annotations, labels, cordons, taints and Pods.
 
-    The Pods are the placeholders in ``namespace``, which reserve capacity on new nodes. Raise
-    ControllerStillInstalled if noderotation's DecoratorController exists, unless ``dry_run`` is set.
+    The Pods are the placeholders in ``namespace``. Raise ControllerStillInstalled if noderotation's
+    DecoratorController exists, unless ``dry_run`` is set.
     """
     # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
     # up, the ClusterError is passed on to the caller.
@@ -177,7 +174,6 @@ def _result(editor: BulkEditor) -> SweepResult:
 
 def _delete_placeholder(editor: BulkEditor, pod: Json) -> None:
     if not pod["metadata"].get("deletionTimestamp"):
-        # The Pod is deleted by UID, so a newer Pod with the same name is not affected.
         editor.delete(POD, pod)
 
 

@@ -177,8 +177,7 @@ def interrupted(facts: Facts) -> Consequences:
 
     The webhook allows the eviction in this case, which is typically a spot interruption.
     """
-    # The cloud provider is terminating the Node, so there is no time to start a replacement Pod. A Pod
-    # that is evicted immediately at least gets its termination grace period.
+    # There is no time to start a replacement Pod. An immediate eviction at least leaves the grace period.
     pod = facts.pod
     note = (
         f"The cloud provider is about to terminate Node {pod.node_name}, so Pod {pod.name} is evicted"
@@ -204,7 +203,6 @@ def already_rolled(facts: Facts) -> Consequences:
 
     The webhook allows the eviction instead of requesting a second rollout of the Deployment.
     """
-    # The webhook's earlier request for this Pod has ended, and one Pod never gets a second rollout.
     return _warn(
         f"An earlier rollout of Deployment {facts.deployment.key} did not replace this Pod, "
         f"and the webhook does not restart a Deployment twice for the same Pod. {NOT_PROTECTED}"
@@ -297,7 +295,6 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
         patch=build_patch(
             deployment,
             (names.DRAIN_RESTARTED_AT, since),
-            # Equals `since` if a rollout is already running. None if the sync hook must start one.
             (names.DRAIN_ROLLED_FOR, rolled_for),
             (names.DRAIN_LAST_POD_UID, facts.pod.uid),
         ),

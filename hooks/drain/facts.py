@@ -162,7 +162,6 @@ class Facts:
     @property
     def is_opted_out(self) -> bool:
         """Whether the webhook protects only Deployments that opt in, and the Pod's Deployment has not."""
-        # Opting in is only required if the `enabledAnnotation` setting names an opt-in annotation.
         return is_opted_out(self.deployment, self.terms.enabled_annotation)
 
     @property

@@ -67,7 +67,6 @@ class Step:
     clear: bool = False
     # The delay until the next sync, or None if no resync is needed.
     resync_after: timedelta | None = None
-    # How the webhook's request ended.
     ending: Ending | None = None
     # The Events to create after the patch, or when the `restarted-at` annotation is removed.
     announcements: tuple[DeploymentEvent, ...] = ()
@@ -89,7 +88,6 @@ class View:
 
     deployment: Deployment
     terms: DrainContext
-    # The state of the eviction webhook's request for the rollout.
     tracking: Tracking
     begun: bool
     """Whether this process remembers starting a rollout for the current ``restarted-at`` value."""
@@ -107,7 +105,6 @@ class View:
 class Row:
     """One rule of the Deployment sync hook, such as "if the rollout is still running, check again later"."""
 
-    # Names the situation that the rule handles.
     stage: Stage
     matches: Callable[[View], bool]
     # Builds the actions.
@@ -307,7 +304,6 @@ def next_step(
     # removed. `survivor` shows if the old Pod was never replaced, or if the new Pod runs on a draining
     # Node.
     view = View(deployment, terms, tracking_of(deployment, terms), begun, survivor)
-    # The last row always matches, so every input has a result. No row has side effects.
     row = next(row for row in TABLE if row.matches(view))
     return replace(
         row.follows(view), stage=row.stage, findings=validate_annotations(deployment, terms)

@@ -56,7 +56,6 @@ class Tracking:
 
 def tracking_of(deployment: Deployment, terms: DrainContext) -> Tracking:
     """Return the state and time limit of the eviction webhook's request to roll out the Deployment."""
-    # The request is the `restarted-at` annotation. A missing or invalid annotation raises no error.
     since = deployment.restarted_at
     if since is None:
         return Tracking(State.NONE)

@@ -89,7 +89,6 @@ def build_event(
     Calls with the same Deployment, ``reason`` and ``key`` give the same Event name, which prevents
     duplicates. For example, pass a Pod's UID as ``key`` to get one Event for each Pod.
     """
-    # Reporting the same incident again gives the same name, so no second Event is created.
     digest = hashlib.sha256(f"{deployment.uid} {reason} {key}".encode()).hexdigest()
     return DeploymentEvent(
         name=f"{names.DRAIN_CONTROLLER}-{digest[:40]}",

@@ -173,7 +173,6 @@ def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
 
 def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
     """Parse a NodeClaim's noderotation.io annotations, and return a copy of ``claim`` with their values."""
-    # Few NodeClaims have these annotations, so claim_from calls this function only when needed.
     other_failures = _parse_count(annotations.get("other_failures"))
     return replace(
         claim,

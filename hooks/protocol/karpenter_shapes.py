@@ -108,21 +108,13 @@ class ClaimShape(TypedDict):
 
 
 class ClaimDetailSpec(TypedDict, total=False):
-    """The ``spec`` of a NodeClaim, of which only ``requirements`` is read.
-
-    This schema is for a NodeClaim that is fetched from the API server. For speed, noderotation skips
-    ``requirements`` in the NodeClaims that Metacontroller sends.
-    """
+    """The ``spec`` of a NodeClaim, of which only ``requirements`` is read."""
 
     requirements: list[RequirementShape] | None
 
 
 class ClaimDetailStatus(TypedDict, total=False):
-    """The capacity, allocatable resources and detailed conditions in the ``status`` of a NodeClaim.
-
-    This schema is for a NodeClaim that is fetched from the API server. For speed, noderotation skips
-    these details in the NodeClaims that Metacontroller sends.
-    """
+    """The capacity, allocatable resources and detailed conditions in the ``status`` of a NodeClaim."""
 
     capacity: Quantities | None
     allocatable: Quantities | None

@@ -38,9 +38,7 @@ V = TypeVar("V")
 class SyncRequest:
     """A parsed request to ``/sync/nodepool``: the NodePool and the objects that Metacontroller sent with it.
 
-    These are RotationPolicies, NodeClaims, Nodes and placeholder Pods. noderotation creates a
-    placeholder Pod to make Karpenter provision a replacement node. The order of the objects is
-    Metacontroller's, and is arbitrary.
+    The order of the objects is Metacontroller's, and is arbitrary.
     """
 
     pool: Pool
@@ -53,8 +51,7 @@ class SyncRequest:
 class Attachments(TypedDict):
     """The ``attachments`` of a NodePool sync request: the Pods that noderotation created for the NodePool.
 
-    These placeholder Pods make Karpenter provision replacement nodes. ``attachments`` must have a key
-    for the kind Pod, even if no placeholder Pod exists.
+    ``attachments`` must have a key for the kind Pod, even if no placeholder Pod exists.
     """
 
     pods: Annotated[dict[str, PodShape] | None, Field(alias=names.POD_GROUP)]

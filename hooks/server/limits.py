@@ -56,8 +56,6 @@ def select_excess_connections(
     if len(waiting) <= MAX_WAITING_ON_OTHER_ADDRESSES:
         return []
     oldest_first = sorted(waiting, key=attrgetter("since"))
-    # MAX_WAITING_ON_MAIN_ADDRESS limits the TLS address, and all other addresses together share
-    # MAX_WAITING_ON_OTHER_ADDRESSES. Without TLS, all addresses share MAX_WAITING_ON_MAIN_ADDRESS.
     on_first = [entry.conn for entry in oldest_first if first is None or entry.conn.server == first]
     on_others = [
         entry.conn for entry in oldest_first if first is not None and entry.conn.server != first

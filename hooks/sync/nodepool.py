@@ -1,8 +1,7 @@
 """The sync hook that advances the node rotations of a NodePool.
 
-A NodePool can have several concurrent rotations, which the code calls "lanes". For each rotation, the
-hook decides what to do, makes the API calls, and records Events, log lines and metrics. The hook then
-builds one response for all rotations.
+For each lane, the hook decides what to do, makes the API calls, and records Events, log lines and
+metrics. The hook then builds one response for all lanes.
 
 A failure raises an exception, which results in an HTTP error. The hook never returns a partial
 response, because Metacontroller would apply it.
@@ -155,15 +154,10 @@ class NodePoolSync:
     def _sync_lane(
         self, lane_obs: Observation, api: Api, request_id: str, shared: SharedLists
     ) -> Decision:
-        """Advance the rotation of one node, and cache what later syncs need, such as skipped NodeClaims.
-
-        The result contains the NodePool annotations and the placeholder Pod to send to Metacontroller.
-        """
+        """Advance the rotation of one node, and cache what later syncs need, such as skipped NodeClaims."""
         lane_key = (lane_obs.pool.uid, lane_obs.lane_number)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
         decision = self.decide_and_apply(obs, api, request_id, shared)
-        # Remember for later syncs which NodeClaims were skipped, and whether the placeholder Pod is
-        # missing.
         self.examined.remember(decision.examined, obs.now)
         if placeholder_of(obs) is not None or decision.placeholder is None:
             self.placeholder_not_missing_at.put(lane_key, obs.now)
@@ -243,8 +237,7 @@ def to_seconds(span: timedelta) -> float | int:
 def render(*decisions: Decision) -> bytes:
     """Return the JSON response to a NodePool sync: annotations to change, child Pods and the resync delay.
 
-    A NodePool can rotate several nodes at once. Each argument contains the annotations, the Pod and the
-    delay for one of those rotations. Equal arguments give identical bytes.
+    Each argument is the decision of one lane. Equal arguments give identical bytes.
     """
     response: dict[str, object] = {}
     annotations = merge_lane_changes(decision.annotations for decision in decisions)

@@ -73,11 +73,8 @@ class SyncLog:
         """
         log = structlog.get_logger()
         for report in decision.reports:
-            # A line that names an Event in its `once` field is written only if that Event is new.
-            # Any other line is written only if all API writes succeeded.
             if report.once not in counted and (report.once is not None or not landed):
                 continue
-            # A line with `on_change` set is skipped if it is the same as when it was last written.
             if report.on_change and not self._has_changed(pool, decision, report):
                 continue
             line: dict[str, object] = {
