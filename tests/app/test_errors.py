@@ -29,7 +29,7 @@ from tests.app.world import HEADERS, World, error
                 ),
             ),
         ),
-        (Unavailable("no answer", 7), (503, error("ClusterUnavailable", "", "no answer"))),
+        (Unavailable("no answer"), (503, error("ClusterUnavailable", "", "no answer"))),
         (Conflict("it changed"), (503, error("ClusterUnavailable", "", "it changed"))),
         (OutOfTime("too late"), (503, error("ClusterUnavailable", "", "too late"))),
         (
