@@ -62,7 +62,6 @@ class View:
         self.pool = obs.pool
         self.lane = obs.lane
         self.now = obs.now
-        # Reads current objects from the API server.
         self.reader = reader
         # This rotation's placeholder Pod, if there is one.
         self.pod = placeholder_of(obs)
@@ -91,7 +90,6 @@ class View:
     @lazy
     def claim(self) -> Claim | None:
         """The old NodeClaim of this rotation, or None if there is no rotation or the NodeClaim is gone."""
-        # The NodePool's `active-rotation` annotation names the NodeClaim.
         return None if self.lane.anchor is None else self._find_active_claim(self.lane.anchor)
 
     def _find_active_claim(self, name: str) -> Claim | None:
@@ -128,10 +126,7 @@ class View:
 
     @lazy
     def strays(self) -> Upkeep:
-        """The API requests that clean up Nodes and NodeClaims after rotations that no longer exist.
-
-        For example, a request uncordons a Node that an interrupted rotation left cordoned.
-        """
+        """The API requests that clean up Nodes and NodeClaims after rotations that no longer exist."""
         return plan_orphan_cleanup(self.obs, self.reader)
 
 
@@ -159,11 +154,7 @@ class Governed:
         return pool_blocker(self.situation)
 
     def candidate(self, reader: Reader, claim: Claim, mode: Mode) -> Candidate:
-        """Return a ``Candidate``, the input for checking whether the rotation of ``claim`` may start.
-
-        A ``Candidate`` gives access to the NodeClaim's Node and Pods. ``mode`` specifies whether the new
-        node would be provisioned before the old node is deleted.
-        """
+        """Return a ``Candidate``, the input for checking whether the rotation of ``claim`` may start."""
         return Candidate(self.situation, reader, Reservations(self.situation, reader), claim, mode)
 
 
@@ -197,7 +188,6 @@ class Rotation:
     def started_at(self) -> datetime | None:
         """The start time of the current rotation attempt, or None if no valid time is recorded."""
         stamp = self.claim.started_at
-        # A `started-at` annotation that lies too far in the future counts as invalid.
         if stamp is None or isinstance(stamp, Malformed) or stamp - self.now > MAX_CLOCK_SKEW:
             return None
         return stamp
@@ -296,10 +286,7 @@ class GovernedRotation(Rotation):
 
     @property
     def objection(self) -> Objection | None:
-        """The reason to keep the old node even though the new node is running, or None if none is known.
-
-        For example, a Pod of the old node might not fit on the new node.
-        """
+        """The reason to keep the old node even though the new node is running, or None if none is known."""
         # To save API calls, skip the check while the rotation could not delete the old node anyway.
         worth_checking = (
             self.placeholder_is_running
@@ -314,8 +301,6 @@ class GovernedRotation(Rotation):
 
         An example is a database primary whose PodDisruptionBudget forbids its eviction.
         """
-        # A PodDisruptionBudget protects the Pod. Cordoning the old node may make the database's operator
-        # promote another Pod, which unblocks the drain. See Objection.awaits_handover.
         return self.objection is not None and self.objection.awaits_handover
 
     @lazy
@@ -335,7 +320,6 @@ class GovernedRotation(Rotation):
         With that setting, noderotation delays cordoning the old node until the new node is ready.
         """
         node = self.view.node_named(self.claim.node_name)
-        # The policy delays the cordon if it has `cordon: WhenReady`.
         return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
 
     @lazy
@@ -344,7 +328,6 @@ class GovernedRotation(Rotation):
 
         The records cover rotations in progress, and finished rotations whose cooldown has not ended.
         """
-        # The other NodePools are read from the API server.
         reservations = reservations_of_others(
             self.reader, self.pool, self.lane, self.view.obs.policies, self.now
         )
@@ -378,10 +361,7 @@ class GovernedRotation(Rotation):
 
     @lazy
     def retry_blocker(self) -> StartBlocker | None:
-        """The reason why noderotation cannot retry this failed rotation now, or None if it can.
-
-        For example, the backoff after the failure has not ended.
-        """
+        """The reason why noderotation cannot retry this failed rotation now, or None if it can."""
         return start_blocker(self.governed.candidate(self.reader, self.claim, self.lane.mode))
 
 

@@ -48,10 +48,7 @@ ContextT = TypeVar("ContextT")
 
 @dataclass(frozen=True, slots=True)
 class Row(Generic[ContextT]):
-    """One rule of the rotation state machine: if its conditions are true, the sync calls ``action``.
-
-    For example: if the new node was not ready in time, roll back the rotation.
-    """
+    """One rule of the rotation state machine: if its conditions are true, the sync calls ``action``."""
 
     step: Step
     request_condition: Callable[[ContextT], bool]
@@ -340,7 +337,6 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     The caller applies the changes. This function may read from the API server through ``reader``, and read
     errors propagate to the caller.
     """
-    # A NodePool can run several rotations concurrently. Each call handles one of them.
     view = View(obs, CachingReader(reader))
     decision = _choose_step(view)
     decision = replace(

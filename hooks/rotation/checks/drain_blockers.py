@@ -107,8 +107,6 @@ def _format_stage(status: str, reason: str) -> str:
 
 def pods_to_drain(pods: Iterable[Pod]) -> list[Pod]:
     """Return the Pods that Karpenter waits for when it drains a node, sorted by namespace and name."""
-    # A drain does not wait for finished Pods, mirror Pods, or Pods that tolerate Karpenter's disruption
-    # taint.
     remaining = (
         pod
         for pod in pods

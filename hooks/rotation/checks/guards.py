@@ -7,7 +7,7 @@ The checks are needed because Metacontroller's request can be stale, repeated or
 - :func:`create_guard` runs before a placeholder Pod is created.
 
 This module checks the rotation's recorded state and whether the new node is running. Any other check before
-the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`, which explains how to add one.
+the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`.
 """
 
 from __future__ import annotations
@@ -73,7 +73,6 @@ def _successor_node_refusal(
         return Reason.HOST_OF_ANOTHER_POOL
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
-    # `successor` comes from the sync request. It is used if the Node's owner reference finds no NodeClaim.
     owner = read_claim_of_node(reader, host, successor)
     if owner is None or is_being_removed(host, owner):
         return Reason.HOST_LEAVING
@@ -203,7 +202,6 @@ def create_guard(pool: Pool | None, claim: Claim | None, name: str, uid: str) ->
     """
     if pool is None or pool.deleting:
         return Reason.POOL_GONE
-    # The NodePool's `active-rotation` annotation must name the NodeClaim.
     if not pool.lane_of(name).is_rotating(name, uid):
         return Reason.ANCHOR_ELSEWHERE
     if claim is None or claim.uid != uid:

@@ -1,14 +1,7 @@
 """Verifies that the old node's Pods can be evicted and can run elsewhere, before the node is deleted.
 
 :func:`find_delete_objection` runs the checks while a rotation waits to delete the old node, and again just
-before the deletion.
-
-To add a check:
-
-1. Add a :class:`Reason` with ``OnDelete.STEP_BACK``, so that the rotation goes back to waiting if the check
-   fails just before the deletion.
-2. Return an :class:`Objection` with that reason from :func:`find_delete_objection`. A check of the new node
-   belongs in ``_check_successor_node``. Put cheap checks before those that list objects.
+before the deletion. Put cheap checks before those that list objects.
 """
 
 from __future__ import annotations
@@ -105,10 +98,10 @@ def find_reason_to_wait(
     """
     safety, lane = write.policy.safety, pool.lane_of(claim.name)
     reservations = reservations_of_others(reader, pool, lane, write.policies, write.now)
-    if blocking := [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]:
-        reservation = find_overlapping_reservation(blocking, workloads_on(reader, claim.node_name))
-        if reservation is not None:
-            return Objection(Reason.WORKLOAD_BUSY, reservation.message)
+    blocking = [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]
+    workloads = workloads_on(reader, claim.node_name) if blocking else frozenset()
+    if (reservation := find_overlapping_reservation(blocking, workloads)) is not None:
+        return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     canary = canary_ahead(reader, pool, lane) if safety.enforce else None
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))

@@ -51,10 +51,7 @@ def replacement_blocker(obs: Observation, policy: Policy) -> StartBlocker | None
 def unscheduled_pod_blocker(
     policy: Policy, reader: Reader, workloads: frozenset[str], now: datetime
 ) -> StartBlocker | None:
-    """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None.
-
-    ``workloads`` holds the IDs of the workloads, such as Deployments, with Pods on that node.
-    """
+    """Return a reason not to rotate a node while one of its workloads has an unscheduled Pod, else None."""
     # Recreate deletes a node before a new node exists. A workload with an unscheduled Pod must not lose
     # another Pod, whatever made the first Pod unschedulable.
     pods = unscheduled_sample(reader) if workloads else ()

@@ -32,10 +32,7 @@ def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
 
 
 def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
-    """Return the patches and log lines that clean up after rotations that the NodePool no longer records.
-
-    The patches remove noderotation's annotations and labels from Nodes, and mark NodeClaims as failed.
-    """
+    """Return the patches and log lines that clean up after rotations that the NodePool no longer records."""
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
     claims = [
         claim for claim in obs.claims if claim.state and is_orphaned_claim(claim, obs.pool.lanes)

@@ -60,15 +60,11 @@ class RotationMarker:
     claim: str | None
     # The same name from the `surge-for` label, in which a long name is truncated and hashed.
     label: str | None
-    # The name of the NodePool.
     pool: str | None
 
 
 def marker_of(node: Node) -> RotationMarker:
-    """Return the names of the old NodeClaim and the NodePool from the Node's annotations and labels.
-
-    The names identify the rotation that uses the Node.
-    """
+    """Return the names of the old NodeClaim and the NodePool from the Node's annotations and labels."""
     return RotationMarker(
         node.surge_for, node.surge_for_label, node.labels.get(names.NODEPOOL_LABEL)
     )

@@ -61,9 +61,7 @@ def is_new_node_ambiguous(obs: Observation, claim: Claim) -> bool:
     """
     # An unscheduled placeholder Pod makes Karpenter provision a node.
     unscheduled = any(not pod.node_name and not pod.deleting for pod in obs.placeholders)
-    # `surge_claim` is None until the rotation of `claim` has recorded its successor node.
     successor_unknown = unscheduled and claim.surge_claim is None
-    # Look for a NodeClaim that was created during this attempt and is not initialized yet.
     return successor_unknown and any(
         _is_starting(c) and created_during_attempt(c, claim) for c in obs.claims
     )
@@ -75,7 +73,6 @@ def _is_starting(claim: Claim) -> bool:
 
 def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | None:
     """Return the new NodeClaim that a failed rotation left unused, if it is safe to delete, or else None."""
-    # All objects are read from the API server. When in doubt, the node is kept.
     pool = reader.pool(write.pool)
     lane = Lane() if pool is None else pool.lane_of(write.claim)
     if pool is None or lane.delete_decided or not lane.is_rotating(write.claim, write.uid):
@@ -178,9 +175,7 @@ def _is_unusable(reader: Reader, write: DeleteUnusedClaim, pool: Pool, claim: Cl
     foreign = (t for t in node.taints if t not in pool.taints and t.key != names.CLOSED)
     tainted = any(taint.effect != "PreferNoSchedule" for taint in foreign)
     waited = write.policy is not None and write.now - claim.created > write.policy.ready_timeout / 2
-    # The node is stuck if, after half of `readyTimeout`, it is not initialized or has a taint that is not
-    # in the NodePool's template. Karpenter never consolidates an uninitialized node, so such a node would
-    # otherwise remain.
+    # Karpenter never consolidates an uninitialized node, so such a node would otherwise remain.
     return waited and (tainted or not claim.initialized)
 
 

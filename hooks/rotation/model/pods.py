@@ -83,8 +83,6 @@ class Volume:
 class Pod:
     """A Kubernetes Pod, reduced to the fields that rotation needs."""
 
-    # The fields are used to work out how much capacity to reserve on the new node, to check readiness, and
-    # to check that an unused node is safe to delete.
     name: str
     namespace: str = ""
     uid: str = ""

@@ -58,10 +58,7 @@ class Reader(Protocol):
         """Return the Pods of all namespaces that are bound to the named Node."""
 
     def placeholder(self, name: str) -> Pod | None:
-        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist.
-
-        A placeholder Pod reserves capacity on the new node for the old node's Pods.
-        """
+        """Return the named placeholder Pod from noderotation's namespace, or None if it does not exist."""
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""

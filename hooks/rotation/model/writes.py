@@ -58,7 +58,6 @@ class PatchClaim:
         noderotation skips the patch if the NodeClaim's ``state`` or ``started-at`` annotation has changed
         in the API server, or if the NodeClaim's deletion has since begun.
         """
-        # `anchored` is whether the NodePool must be rotating the NodeClaim (true) or must not be (false).
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 

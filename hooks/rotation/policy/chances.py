@@ -54,12 +54,7 @@ class Chances:
         return max(0, self.count_usable_by(until) - bisect_right(self.ends, after))
 
     def count_usable_by(self, until: datetime) -> int:
-        """Return how many maintenance windows open in time to start a rotation by ``until``.
-
-        A window counts once it has been open for one minute, outside the policy's no-rotation periods.
-        """
-        # The number also identifies the last of those windows. Callers use the number to group the
-        # NodeClaims that have the same last window in which to start rotating.
+        """Return how many maintenance windows open in time to start a rotation by ``until``."""
         return bisect_right(self.usable_from, until)
 
     def at_most_left_from(self, until: datetime, wanted: int) -> datetime | None:
@@ -91,7 +86,6 @@ def usable_windows(policy: Policy, after: datetime, until: datetime) -> Chances:
     # The timeline covers more than was asked for: from the midnight before `after` to at least `until`.
     day = after.replace(hour=0, minute=0, second=0, microsecond=0)
     horizons = max(1, -(-(until - day) // HORIZON))
-    # Windows that the policy's exclusions block are left out.
     return _cached_chances(policy.windows, policy.exclusions, day, horizons)
 
 
@@ -108,7 +102,6 @@ def last_chances_begin_at(
         return _open_time_runs_short_at(
             policy.exclusions, after, until, multiply_duration(policy.chances + 1, max_duration)
         )
-    # Windows that the policy's exclusions block do not count.
     since = usable_windows(policy, after, until).at_most_left_from(until, policy.chances)
     return since if since is not None and since > after else None
 
@@ -144,7 +137,6 @@ def _open_time_runs_short_at(
     Rotations can use any time outside ``exclusions``, the policy's no-rotation periods. Return None if the
     whole range from ``after`` to ``until`` offers less than ``wanted``.
     """
-    # Time inside an exclusion is not available for rotations, so that time does not count.
     for part in reversed(
         tuple(_subtract_exclusions(Occurrence(after, until), merge_exclusions(exclusions)))
     ):
@@ -181,8 +173,6 @@ def _usable_from(parts: tuple[Occurrence, ...]) -> datetime | None:
     ``parts`` are what remains of the window after removing the policy's no-rotation periods. Return None if
     the parts add up to less than a minute.
     """
-    # `parts` are the periods of one maintenance window that no exclusion blocks. The window is usable
-    # once the parts have lasted for MIN_OPEN_TIME in total.
     missing = MIN_OPEN_TIME
     for part in parts:
         if part.end - part.start >= missing:

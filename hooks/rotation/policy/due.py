@@ -84,8 +84,6 @@ def has_drift_loop(pool: Pool) -> bool:
 
 def is_requested(pool: Pool, claim: Claim) -> bool:
     """Return whether a user has requested the rotation of this NodeClaim."""
-    # The request is either on the NodeClaim itself, or on the NodePool for all NodeClaims created before
-    # a given time.
     cutoff = pool.due_before
     return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
 
@@ -114,7 +112,6 @@ def active_exclusion(policy: Policy, now: datetime) -> Exclusion | None:
     active = [
         exclusion for exclusion in policy.exclusions if exclusion.start <= now < exclusion.end
     ]
-    # If several exclusions are in effect, choose the one that ends last.
     return max(active, key=lambda exclusion: exclusion.end, default=None)
 
 
@@ -154,7 +151,6 @@ def _due_by_exclusions_at(
     Such a period (an entry of the policy's ``exclusions``) can block the last maintenance windows before the
     NodeClaim expires. Return None if the NodeClaim needs no early rotation.
     """
-    # An exclusion can block the last maintenance windows before the NodeClaim expires.
     expiry = deadline(claim)
     exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
     if expiry is None or exclusion is None or exclusion.end <= now:
@@ -204,12 +200,7 @@ def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:
 
 
 def mode_for(policy: Policy, claim: Claim, now: datetime) -> Mode:
-    """Return the way in which the NodeClaim would be replaced if its rotation started now.
-
-    ``SURGE`` provisions the new node first. ``RECREATE`` and ``FALLBACK`` delete the old node first.
-    """
+    """Return the way in which the NodeClaim would be replaced if its rotation started now."""
     if policy.recreate:
         return Mode.RECREATE
-    # FALLBACK means that the node expires too soon to wait for a new node, and that the policy enables
-    # surge.forcefulFallback.
     return Mode.FALLBACK if fallback_applies(policy, claim, now) else Mode.SURGE

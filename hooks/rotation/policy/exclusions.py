@@ -44,14 +44,10 @@ class _Lifespan:
 def exclusion_findings(
     policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if the policy's no-rotation periods (``exclusions``) leave a node too few windows.
-
-    Each existing or future node should get ``minRotationChances`` maintenance windows before it expires.
-    """
+    """Yield a warning if the policy's no-rotation periods (``exclusions``) leave a node too few windows."""
     upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
     if not upcoming:
         return
-    # Check the existing NodeClaims, and hypothetical nodes that are created now or later.
     lifespans = [
         lifespan
         for lifespan in (
@@ -88,8 +84,7 @@ def _existing_lifespans(
     for claim in claims:
         lifetime = duration_or_none(claim.expire_after)
         max_duration = max_rotation_time(policy, claim.termination_grace_period)
-        # Skip NodeClaims that are being deleted or never expire. Also skip a NodeClaim whose own
-        # expireAfter is too short, because it gets a ShortLead warning with or without exclusions.
+        # A NodeClaim whose own expireAfter is too short gets a ShortLead warning anyway.
         if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + max_duration:
             continue
         yield _Lifespan(

@@ -76,7 +76,6 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
         return
-    # With ageThreshold: auto, the computed rotation age must be positive.
     if policy.age_threshold is None and age <= ZERO:
         yield fatal(
             Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime)
@@ -177,7 +176,6 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     """Yield warnings if the policy rotates nodes too young, or too close to their expiry."""
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
-    # A low age threshold rotates nodes very often.
     if age is not None and age < schedule.period:
         yield low_age_threshold_warning(
             policy, age, schedule.period, _recommended_expire_after(policy, schedule)
@@ -203,10 +201,7 @@ def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta |
     ``ageThreshold`` and ``expireAfter`` is already long enough.
     """
     lifetime = schedule.expire_after
-    # With this value, a node can live for the whole time between two maintenance windows before the node
-    # needs rotation.
     needed = schedule.window_lead + schedule.max_rotation_time + schedule.period
-    # With a fixed ageThreshold, the NodePool's expireAfter may already be long enough.
     too_short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
     return needed if too_short else None
 
@@ -227,8 +222,6 @@ def low_age_threshold_warning(
     advice = f"Raise {' and '.join(settings)}, or add windows"
     if policy.age_threshold is None and policy.chances > _RECOMMENDED_CHANCES:
         advice += ", or lower minRotationChances"
-    # The warning applies when `age` is less than `period`, which is measured from one window's opening to
-    # the next opening.
     return warning(
         Code.A_VERY_AGGRESSIVE,
         f"Nodes are replaced very often. They become due at the age of {format_human_duration(age)}, "
@@ -238,15 +231,10 @@ def low_age_threshold_warning(
 
 
 def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | None:
-    """Return a warning if the NodeClaim expires too soon to be guaranteed enough maintenance windows.
-
-    The NodeClaim needs ``minRotationChances`` windows in its lifetime, and one window after it reaches the
-    age ``ageThreshold``. Return None if there is nothing to warn about.
-    """
+    """Return a warning if the NodeClaim expires too soon to be guaranteed enough maintenance windows."""
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
-    # The NodeClaim's own expireAfter must be long enough for minRotationChances windows.
     needed = _required_lead_time(policy, schedule, claim)
     goal = f"the windows that minRotationChances ({policy.chances}) asks for"
     consequence = "The node is rotated at the first opportunity, but may expire before then."
@@ -307,10 +295,7 @@ def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -
 def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta
 ) -> str:
-    """Return the error message for a NodePool whose nodes would be due for rotation as soon as they exist.
-
-    The message explains that ``expireAfter`` is too short for ``minRotationChances`` maintenance windows.
-    """
+    """Return the error message for a NodePool whose nodes would be due for rotation as soon as they exist."""
     period, count = schedule.period, policy.chances
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"Raise expireAfter above {needed}"]

@@ -73,10 +73,7 @@ class Schedule:
 
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
-    """Compute the age at which the NodePool's nodes are rotated, and how many rotations fit in a window.
-
-    The result also has the durations behind those values, such as the time between maintenance windows.
-    """
+    """Compute the age at which the NodePool's nodes are rotated, and how many rotations fit in a window."""
     # The maintenance windows are evaluated from the UTC date of `now` onward.
     figures = window_figures(policy.windows, now)
     # The maximum duration makes sure that a rotation ends before the node expires. The expected duration
@@ -111,7 +108,6 @@ def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
 
     ``grace`` is the node's ``terminationGracePeriod``.
     """
-    # An unset or invalid terminationGracePeriod counts as ASSUMED_GRACE_PERIOD.
     known_grace = duration_or_none(grace)
     return (
         policy.ready_timeout

@@ -145,7 +145,6 @@ def _describe_full_windows(
 
 def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
     """Yield a warning if a rotation started late in one maintenance window would run into the next window."""
-    # `start_interval` is the expected duration of a rotation plus cooldownAfter.
     if schedule.continuous or schedule.start_interval <= schedule.gap:
         return
     yield warning(

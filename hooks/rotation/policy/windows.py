@@ -126,10 +126,7 @@ def is_continuous(windows: Windows, now: datetime) -> bool:
 
 
 def window_figures(windows: Windows, now: datetime) -> WindowFigures:
-    """Return the shortest maintenance window and the distances between windows, for the next 54 weeks.
-
-    The distances are the longest time between two openings, and the shortest time without an open window.
-    """
+    """Return the shortest maintenance window and the distances between windows, for the next 54 weeks."""
     # The weeks are counted from the UTC date of `now`. The result is cached for each set of windows and
     # date, so repeated calls take only microseconds.
     return _cached_figures(windows, now.toordinal())
@@ -166,7 +163,6 @@ def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ..
 
     The result covers ``horizons`` times 54 weeks, starting on ``day`` (a ``date.toordinal()`` number).
     """
-    # Add extra days at each end, so that a window that is open at either end is seen in full.
     first = max(day - _MARGIN_DAYS, _FIRST_DAY)
     last = min(day + horizons * _HORIZON_DAYS + _MARGIN_DAYS, _LAST_DAY)
     unmerged = (

@@ -4,16 +4,6 @@ The functions return :class:`EmitEvent` values, and :mod:`hooks.cluster.events` 
 repeat, so each Event has a deterministic name (:func:`event_name`). The API server rejects a second
 Event with the same name, which is why an outcome is reported and counted in the metrics only once.
 
-To add an Event:
-
-1. Add its reason to :mod:`hooks.names`, and to ``NORMAL_EVENTS`` unless it is a Warning.
-   An Event that is named after a :class:`Reason` is declared in that reason's entry instead.
-2. Build the Event here. :func:`attempt_event` makes one Event for each rotation attempt. Otherwise use
-   :func:`event_about`, with a name made from values that are stored in the cluster.
-   A name made from the current time would produce a new Event in every sync.
-3. Add the Event to the ``events`` of the ``Decision`` that the step returns.
-4. Add a row to the table of Events in ``docs/reasons.md``.
-
 Warnings about a NodePool's configuration belong in :mod:`hooks.rotation.reports.pool_warnings`.
 """
 
@@ -37,7 +27,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
-from hooks.rotation.policy.ahead import AHEAD_EXPLANATION, is_ahead
+from hooks.rotation.reports.ahead import why_early
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.scheduling_warnings import Risk
 
@@ -224,17 +214,8 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
     name = event_name(view.pool.uid, claim.uid, names.ROTATION_STARTED, format_timestamp(at))
     note = f"Started to rotate NodeClaim {claim.name} (Node {claim.node_name or 'unknown'})."
     return event_about(
-        view.pool, name, names.ROTATION_STARTED, note + _why_early(view, at), view.now
+        view.pool, name, names.ROTATION_STARTED, note + why_early(view, at), view.now
     )
-
-
-def _why_early(view: View, at: datetime) -> str:
-    """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
-    governed, claim = view.governed, view.claim
-    if governed is None or claim is None or not governed.policy.rotate_ahead:
-        return ""
-    early = is_ahead(governed.policy, view.pool, claim, governed.schedule, at)
-    return f" {AHEAD_EXPLANATION}" if early else ""
 
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
@@ -248,7 +229,7 @@ def deleted_without_successor_event(view: View) -> EmitEvent:
         note = (
             f"Deleted NodeClaim {lane.anchor} without waiting for a replacement node, because the "
             "policy's strategy is Recreate."
-        ) + _why_early(view, view.now)
+        ) + why_early(view, view.now)
         return event_about(pool, name, names.ROTATION_STARTED, note, view.now)
     # With any other strategy, the node was about to expire, so the Event is a warning.
     name = event_name(pool.uid, uid or "", Reason.FORCEFUL_FALLBACK)
@@ -333,9 +314,6 @@ def clamp_events(
 
     The message names each such resource, for example memory. Return an empty tuple if there is none.
     """
-    # The placeholder Pod reserves capacity for the old node's Pods. `clamp` is the result of trying to
-    # reduce the placeholder's requests to fit a new node of the same type. The Event's reason reports
-    # whether the requests were reduced.
     reason = _CLAMP_REASONS.get(clamp.outcome)
     if reason is None:
         return ()

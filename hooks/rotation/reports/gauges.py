@@ -29,11 +29,7 @@ from hooks.rotation.state.halt import halt_of
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
-    """Return the NodeClaims that expire too soon to be guaranteed enough maintenance windows for rotation.
-
-    The RotationPolicy requires ``minRotationChances`` windows, and one window after the age ``ageThreshold``.
-    The list is empty if no valid RotationPolicy applies to the NodePool.
-    """
+    """Return the NodeClaims that expire too soon to be guaranteed enough maintenance windows for rotation."""
     governed = view.governed
     if governed is None:
         return []
@@ -42,11 +38,7 @@ def claims_with_short_lead(view: View) -> list[Claim]:
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
-    """Return the values of the NodePool's Prometheus gauges, such as the number of rotations in progress.
-
-    ``decision`` is the result of this sync. ``short_lead_claims`` are the NodeClaims that expire too soon to
-    be guaranteed enough maintenance windows.
-    """
+    """Return the values of the NodePool's Prometheus gauges, such as the number of rotations in progress."""
     pool, claims = view.pool, view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
@@ -63,8 +55,6 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         slack=ZERO if nearest is None else nearest - view.now,
         oldest_age=elapsed(min((claim.created for claim in claims), default=view.now), view.now),
     )
-    # If no valid RotationPolicy governs the NodePool, the gauges that are derived from a policy stay
-    # zero.
     governed = view.governed
     if governed is None:
         return base_figures

@@ -34,11 +34,7 @@ _NO_HEADROOM: Final = (
 def pool_warning_events(
     view: View, decision: Decision, short_lead_claims: list[Claim]
 ) -> tuple[EmitEvent, ...]:
-    """Return the Warning Events about the NodePool's settings and about its short-lived NodeClaims.
-
-    ``short_lead_claims`` are the NodeClaims that expire before they get the number of maintenance windows
-    that the policy requires.
-    """
+    """Return the Warning Events about the NodePool's settings and about its short-lived NodeClaims."""
     if view.governance.kind is GovernanceKind.CONFLICT:
         return (_policy_conflict_event(view),)
     governed = view.governed

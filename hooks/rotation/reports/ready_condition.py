@@ -70,10 +70,7 @@ class ReadyCondition:
 
 @dataclass(frozen=True, slots=True)
 class SelectedPools:
-    """The NodePools that a RotationPolicy selects, grouped by whether the policy applies to them.
-
-    If several policies select a NodePool, only the policy with the most specific selector applies.
-    """
+    """The NodePools that a RotationPolicy selects, grouped by whether the policy applies to them."""
 
     policy: Policy | InvalidPolicy
     governed: tuple[Pool, ...] = ()
@@ -102,7 +99,6 @@ def group_selected_pools(
     for pool in sorted(pools, key=lambda pool: pool.name):
         if not matches(policy.selector, pool.labels):
             continue
-        # The most specific selector wins. `policy` therefore wins, ties with another policy, or loses.
         winners = resolve_governance(policies, pool.labels).names
         if winners == (policy.name,):
             governed.append(pool)
@@ -130,7 +126,6 @@ def compute_ready_condition(
     # Obstacles outside the policy are appended whether or not the policy is valid.
     message = " ".join([message, *_external_blockers(standing, now, suspended=suspended)])
     condition = ReadyCondition(reason, message[:MAX_MESSAGE_LENGTH], now)
-    # Keep the previous lastTransitionTime unless the condition's status changes.
     if shown is not None and shown.status == condition.status:
         return replace(condition, since=shown.since)
     return condition
@@ -158,7 +153,6 @@ def _fatal_problems(policy: Policy, standing: SelectedPools, now: datetime) -> I
     A problem can be in the RotationPolicy itself, or in one of the policy's NodePools.
     """
     fatal_in_policy = list(fatal_findings_of_policy(policy))
-    # If the policy itself has fatal problems, report only those problems.
     if fatal_in_policy:
         yield from (finding.message for finding in fatal_in_policy)
         return
@@ -218,10 +212,7 @@ def _policy_notes(policy: Policy, standing: SelectedPools, now: datetime) -> Ite
 
 
 def _external_blockers(standing: SelectedPools, now: datetime, *, suspended: bool) -> Iterator[str]:
-    """Yield messages about what blocks new rotations apart from the RotationPolicy's own settings.
-
-    The cause is a cluster-wide pause (``suspended``), or the state of a NodePool, such as not being Ready.
-    """
+    """Yield messages about what blocks new rotations apart from the RotationPolicy's own settings."""
     if suspended:
         yield f"No rotation starts, because {CLUSTER_SUSPENDED}."
     messages = tuple(

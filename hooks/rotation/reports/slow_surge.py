@@ -67,8 +67,6 @@ def report_surge_wait(
     ``why`` is the cause of the wait, and ``began`` is the start of the rotation attempt.
     """
     claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
-    # A Warning Event is emitted once for each cause in each attempt. For a cause that is normal at first,
-    # the Event is delayed.
     warning = why.traits.event is not None and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
         hint = advise_on_rejection(detail)
@@ -103,17 +101,13 @@ def report_surge_wait(
         return (), ()
     # Log the line again for each attempt, just as each attempt gets its own Event.
     attempt = f"{claim.uid} {format_timestamp(began)}"
-    # The line is logged again whenever the cause changes.
     line = replace(line, on_change=True, about=attempt)
     note = with_period(detail)
     return (line,), (attempt_event(rotation.pool, claim, why, note, now),) if warning else ()
 
 
 def _is_still_unscheduled(rotation: GovernedRotation, pod: Pod) -> bool:
-    """Read ``pod`` from the API server again, and return whether the Pod is still unscheduled.
-
-    ``pod`` is the placeholder Pod, which reserves capacity on the new node for the old node's Pods.
-    """
+    """Read ``pod`` from the API server again, and return whether the Pod is still unscheduled."""
     # `pod` comes from Metacontroller's request, which may be stale. A fresh read avoids a warning about a
     # rotation that has gone well. If the read fails, `pod` is used.
     current_pod: Pod | None = pod

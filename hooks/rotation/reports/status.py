@@ -142,13 +142,9 @@ def status_of(
 
 
 def phase_of(lane: Lane) -> Phase:
-    """Return the phase of the lane's rotation, or Idle if the lane is free.
-
-    The phase is Surging while the rotation waits for the new node, and Draining while it removes the old one.
-    """
+    """Return the phase of the lane's rotation, or Idle if the lane is free."""
     if lane.anchor is None:
         return Phase.IDLE
-    # The phase is Draining as soon as the decision to delete the NodeClaim is recorded on the NodePool.
     return Phase.DRAINING if lane.delete_decided else Phase.SURGING
 
 

@@ -54,7 +54,6 @@ def _report_stuck_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     reader, claim = rotation.reader.briefly(), rotation.claim
-    # The reads serve only the report, so the report names a failed read instead of failing the sync.
     blockers = _describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
@@ -75,10 +74,7 @@ def _report_stuck_drain(
 def _report_endless_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
-    """Return a log line and an Event if the draining Node has Pods that can never be evicted.
-
-    Otherwise return two empty tuples.
-    """
+    """Return a log line and an Event if the draining Node has Pods that can never be evicted."""
     reader, claim = rotation.reader.briefly(), rotation.claim
     # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
     # appeared after the drain began.

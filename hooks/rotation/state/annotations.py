@@ -146,17 +146,13 @@ def record_delete_decision(lane: Lane, started: datetime | None, now: datetime) 
     # kept.
     if names.DRAINING_AT not in lane.leftovers:
         changes[names.DRAINING_AT] = format_timestamp(now)
-    # Only the SURGE mode waits for the new node, so only that mode records the length of the wait.
     if lane.mode is Mode.SURGE and started is not None and names.SURGE_WAIT not in lane.leftovers:
         changes[names.SURGE_WAIT] = format_go_duration(elapsed(started, now))
     return changes
 
 
 def clear_delete_decision(lane: Lane) -> Changes:
-    """Return the changes that remove the NodePool annotations saying that the old node is to be deleted.
-
-    The NodePool's other annotations stay, so the rotation of that node remains in progress.
-    """
+    """Return the changes that remove the NodePool annotations saying that the old node is to be deleted."""
     return {key: None for key in _DELETE_DECISION_KEYS if key in lane.leftovers}
 
 

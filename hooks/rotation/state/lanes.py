@@ -67,10 +67,7 @@ def _idle_since(lane: Lane) -> float:
 
 
 def _is_ready_to_delete(obs: Observation, lane: Lane) -> bool:
-    """Return whether the rotation has committed to deleting the old node and still has a placeholder Pod.
-
-    A placeholder Pod reserves capacity on the new node for the old node's Pods.
-    """
+    """Return whether the rotation has committed to deleting the old node and still has a placeholder Pod."""
     name = placeholder_name_for(lane.anchor or "")
     return lane.delete_decided and any(p.name == name and not p.deleting for p in obs.placeholders)
 

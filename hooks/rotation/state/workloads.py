@@ -37,10 +37,7 @@ _REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 @dataclass(frozen=True, slots=True)
 class WorkloadReservation:
-    """The workloads that one rotation is disrupting, which other rotations must leave alone for now.
-
-    A workload is a Pod's controller, such as a Deployment, or a PodDisruptionBudget.
-    """
+    """The workloads that one rotation is disrupting, which other rotations must leave alone for now."""
 
     pool: str
     lane: Lane
@@ -50,10 +47,7 @@ class WorkloadReservation:
     until: datetime | None = None
 
     def blocks_deletion_by(self, pool: str, other: Lane) -> bool:
-        """Return whether lane ``other`` of the NodePool must wait for this rotation before its delete.
-
-        Both rotations evict Pods of the same workload, such as one Deployment, so they must take turns.
-        """
+        """Return whether lane ``other`` of the NodePool must wait for this rotation before its delete."""
         # The caller has already checked that the two rotations move Pods of the same workload. If neither
         # rotation has decided to delete its node, the first by NodePool name and lane number has priority.
         has_priority = (self.pool, self.lane.number) < (pool, other.number)
@@ -107,10 +101,7 @@ def _controller(pod: Pod) -> str:
 
 
 def workloads_on(reader: Reader, node: str) -> frozenset[str]:
-    """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods.
-
-    The Pods and the PodDisruptionBudgets are read from the API server.
-    """
+    """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods."""
     pods = [pod for pod in reader.pods_on(node) if is_disrupted(pod)]
     # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
@@ -118,10 +109,7 @@ def workloads_on(reader: Reader, node: str) -> frozenset[str]:
 
 
 def other_pools(reader: Reader, own: Pool) -> list[Pool]:
-    """Return the NodePools other than ``own`` that are not being deleted, sorted by name.
-
-    The NodePools are read from the API server.
-    """
+    """Return the NodePools other than ``own`` that are not being deleted, sorted by name."""
     pools = (pool for pool in reader.pools() if pool.name != own.name and not pool.deleting)
     return sorted(pools, key=lambda pool: pool.name)
 
@@ -189,11 +177,7 @@ def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime
 def find_overlapping_reservation(
     reservations: Iterable[WorkloadReservation], workloads: frozenset[str]
 ) -> WorkloadReservation | None:
-    """Return the record of the first rotation that evicts Pods of any of ``workloads``, or None.
-
-    ``reservations`` has one record for each running or recently finished rotation. ``workloads`` are hashes
-    of Pod controllers and PodDisruptionBudgets.
-    """
+    """Return the record of the first rotation that evicts Pods of any of ``workloads``, or None."""
     for reservation in reservations:
         if not reservation.workloads.isdisjoint(workloads):
             return reservation

@@ -79,7 +79,6 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
     warnings = pods_may_wait_events(rotation.pool, claim, risks, rotation.now)
     return Decision(
         Step.DELETE_WITHOUT_SUCCESSOR,
-        # A forceful fallback rotates a node that is about to expire. Recreate applies to every node.
         Reason.FORCEFUL_FALLBACK if rotation.lane.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
         # Both writes are checked against the API server just before they are sent.

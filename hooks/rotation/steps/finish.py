@@ -92,10 +92,7 @@ def deleted_by_others(rotation: Rotation) -> Decision:
 
 
 def expired(rotation: Rotation) -> Decision:
-    """Finish cleaning up after a user or another controller deleted the old NodeClaim during the rotation.
-
-    This removes noderotation's ``do-not-disrupt`` and cordon from the Nodes, and ends the rotation.
-    """
+    """Finish cleaning up after a user or another controller deleted the old NodeClaim during the rotation."""
     # An earlier sync (deleted_by_others) marked the NodeClaim `expired` and emitted the Event. This step
     # only releases the Nodes and ends the rotation.
     return Decision(

@@ -41,10 +41,7 @@ _USUAL_CREATION_TIME: Final = timedelta(seconds=3)
 
 @dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
-    """The placeholder Pod to list in the hook response, if any, with the reason, logs and Events to report.
-
-    The placeholder Pod requests capacity for the old node's Pods, so that Karpenter provisions a new node.
-    """
+    """The placeholder Pod to list in the hook response, if any, with the reason, logs and Events."""
 
     placeholder: Manifest | None
     """The manifest of the Pod to create or keep, or None if there should be no placeholder Pod."""
@@ -106,11 +103,7 @@ def _is_unschedulable(pod: Pod) -> bool:
 
 
 def _create_if_allowed(rotation: GovernedRotation, *, settled: bool) -> DesiredPlaceholder:
-    """Return the manifest for the rotation's missing placeholder Pod, or the reason not to create it now.
-
-    ``settled`` means that this sync has no Node or NodeClaim left to update. Creating the Pod requires
-    that.
-    """
+    """Return the manifest for the rotation's missing placeholder Pod, or the reason not to create it now."""
     if rotation.view.frozen:
         return DesiredPlaceholder(None, Reason.FROZEN)
     claim = rotation.claim

@@ -77,10 +77,7 @@ def successor_node(rotation: Rotation) -> Node | None:
 
 
 def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
-    """Return whether the placeholder Pod is bound to a Node that cannot replace the old node.
-
-    Examples are a Node that is being removed and a Node that another rotation uses.
-    """
+    """Return whether the placeholder Pod is bound to a Node that cannot replace the old node."""
     pod = rotation.view.pod
     if pod is None or not pod.node_name:
         return False
@@ -148,6 +145,5 @@ def record_freeze(rotation: Rotation) -> Changes:
     if started_at is None or not rotation.view.frozen or rotation.claim.was_frozen:
         return {}
     # A pause in the first minute of the attempt is not recorded.
-    if rotation.now - started_at < DEFAULT_RESYNC_DELAY:
-        return {}
-    return {names.FROZEN_ATTEMPT: format_timestamp(started_at)}
+    is_late = rotation.now - started_at >= DEFAULT_RESYNC_DELAY
+    return {names.FROZEN_ATTEMPT: format_timestamp(started_at)} if is_late else {}

@@ -148,10 +148,7 @@ def give_way(rotation: GovernedRotation) -> Decision:
 
 
 def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bool:
-    """Return whether the rotation ``rival`` will cancel itself and let ``rotation`` continue.
-
-    The two rotations conflict because both would move Pods of the same workload.
-    """
+    """Return whether the rotation ``rival`` will cancel itself and let ``rotation`` continue."""
     # The rival cancels itself if the name of its NodePool sorts later and it has not begun an attempt.
     later = rival.pool > rotation.pool.name
     claim = rotation.reader.claim(rival.lane.anchor) if later and rival.lane.anchor else None
@@ -211,11 +208,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
-    """Return the Event that warns that a node deleted by an earlier rotation has not been replaced in time.
-
-    The new node, or the Pods that replace the evicted Pods, have taken longer than the policy's
-    ``readyTimeout`` to become ready.
-    """
+    """Return the Warning that a node deleted by an earlier rotation has not been replaced in time."""
     pool, day = view.pool, view.now.date().isoformat()
     # The name makes the Event appear once a day for each such rotation.
     name = event_name(pool.uid, blocker.reason, str(view.lane.last_rotation_at), day)
@@ -228,10 +221,7 @@ def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
 
 
 def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
-    """Return a ``Decision`` that starts no rotation, reports why, and sets the time of the next sync.
-
-    ``blocker`` is the reason to report, such as a closed maintenance window.
-    """
+    """Return a ``Decision`` that starts no rotation, reports why, and sets the time of the next sync."""
     resync_times: list[datetime | None] = [selection.next_change, blocker.until]
     missing = awaited = None
     if view.governed is not None:

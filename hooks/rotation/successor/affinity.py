@@ -158,15 +158,9 @@ class NodeAffinityRules:
 def choose_node_affinity(
     pool: Pool, policy: Policy, claim: Claim, node: Node, pod_requirements: LabelRequirements
 ) -> NodeAffinityRules:
-    """Choose the node labels that the placeholder Pod requires or prefers for the new node.
-
-    The result combines what the old node's Pods require with the labels that the RotationPolicy wants
-    the old and new node to share.
-    """
+    """Choose the node labels that the placeholder Pod requires or prefers for the new node."""
     sources = (claim, node.labels, pool.requirements)
     reserved = _reservation_keys(policy, node)
-    # The labels in the policy's `matchNodeRequirements` are relaxed if earlier attempts failed because
-    # no new node was available. The requirements of the Pods are always enforced.
     relaxed = _keys_to_relax(pool, [key for key in policy.required if key not in reserved], claim)
     kept = [key for key in policy.required if key not in (*reserved, *relaxed)]
     required: list[Requirement] = []

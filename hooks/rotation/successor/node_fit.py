@@ -151,11 +151,7 @@ def _check_pod_slots(
 def _check_volumes(
     moving_pods: Sequence[Pod], limits: Mapping[str, int | None] | None, host_pods: Sequence[Pod]
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each volume of the old node's Pods that the new node could not attach.
-
-    ``limits`` maps each CSI driver on the new node to its maximum number of volumes. If ``limits`` is
-    None, nothing is checked.
-    """
+    """Yield a failure for each volume of the old node's Pods that the new node could not attach."""
     if limits is None:
         return
     attached = {
@@ -297,11 +293,7 @@ def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
 def _check_resources(
     moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
 ) -> Iterator[FitFailure]:
-    """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet.
-
-    ``host`` is the new node. ``shortfall`` is a tolerance: the Pods together may request that much more than
-    the new node has free.
-    """
+    """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet."""
     zero, used = Fraction(0), total_requests(host_pods)
     free = {
         name: available - used.get(name, zero)

@@ -66,10 +66,7 @@ _NONE: Final[Mapping[str, str]] = MappingProxyType({})
 
 @dataclass(frozen=True, slots=True)
 class Placeholder:
-    """The manifest of a placeholder Pod, and what logs and Events report about that Pod.
-
-    For example, ``clamped`` records which requests were reduced so that the Pod fits on a new node.
-    """
+    """The manifest of a placeholder Pod, and what logs and Events report about that Pod."""
 
     manifest: Manifest
     requests: Resources

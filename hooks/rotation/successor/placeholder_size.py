@@ -34,10 +34,7 @@ from hooks.rotation.successor.pod_requests import (
 
 @dataclass(frozen=True, slots=True)
 class PlaceholderSize:
-    """The resource requests of the placeholder Pod, which reserves capacity for the old node's Pods.
-
-    The other fields explain the requests, for example how many Pods were counted.
-    """
+    """The resource requests of the placeholder Pod, which reserves capacity for the old node's Pods."""
 
     requests: Resources
     # The total that DaemonSet Pods will request on the new node.
@@ -157,11 +154,7 @@ class ClampedResource:
 
     @property
     def exceeds_band(self) -> bool:
-        """Whether the old node's Pods exceed a new node's estimated capacity by an unexpectedly large amount.
-
-        An excess up to ``band`` is expected. ``band`` is how much more of the resource the old Node has
-        than Karpenter estimated.
-        """
+        """Whether the old node's Pods exceed a new node's estimated capacity by more than ``band``."""
         # An unknown underestimate explains nothing.
         return self.band is None or self.shortfall > self.band
 

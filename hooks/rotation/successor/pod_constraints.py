@@ -182,11 +182,7 @@ def combine_pod_constraints(
 
 
 def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Term:
-    """Return a copy of ``term`` that asks for the old node's instance type instead of agent-added labels.
-
-    An agent such as Node Feature Discovery adds those labels only once a node runs, so Karpenter cannot
-    provision a node for them.
-    """
+    """Return a copy of ``term`` that asks for the old node's instance type instead of agent-added labels."""
     rest = tuple(
         requirement
         for requirement in term
@@ -202,11 +198,7 @@ def _replace_agent_labels(term: Term, pool_requirements: Term, old: Node) -> Ter
 
 
 def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: Node) -> bool:
-    """Return whether the requirement needs a label that was added to the old node after startup.
-
-    An agent such as Node Feature Discovery adds those labels, so Karpenter does not know them in
-    advance.
-    """
+    """Return whether the requirement needs a label that was added to the old node after startup."""
     key = requirement.key
     met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
     in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)

@@ -58,7 +58,6 @@ def effective_requests(pod: Pod) -> Resources:
     # Apply the API server's default: if no container requests a resource, the Pod-level limit is the
     # request.
     requests = {**pod.pod_limits, **_container_requests(pod), **pod_level}
-    # The RuntimeClass overhead is added once.
     return _add(requests, pod.overhead)
 
 
@@ -142,11 +141,7 @@ def reschedulable_pods(pods: Iterable[Pod]) -> tuple[Pod, ...]:
 
 
 def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resources:
-    """Return the total requests of the DaemonSet Pods that a new node will run.
-
-    Each DaemonSet counts once, whether it has a Pod on the old node (in ``pods``), would create a Pod on the
-    new node (in ``expected``), or both.
-    """
+    """Return the total requests of the DaemonSet Pods that a new node will run."""
     return sum_resources(daemon_requests(pods, expected))
 
 

@@ -39,7 +39,6 @@ class _AllowedValues:
 
     # The allowed values, or None to allow any.
     listed: tuple[str, ...] | None = None
-    # The excluded values.
     barred: frozenset[str] = frozenset()
     # Inclusive bounds. Setting either one also requires the value to be an integer.
     low: int | None = None
@@ -272,7 +271,6 @@ def _old_node_values(
     """
     if key in node_labels:
         return _AllowedValues(listed=(node_labels[key],))
-    # The Node lacks the label, so use the `In` values and numeric bounds of the old NodeClaim.
     allowed = _AllowedValues()
     for requirement in claim.requirements:
         if requirement.key == key and requirement.operator not in _OPERATORS_WITHOUT_VALUES:

@@ -185,9 +185,8 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
         requests = total_requests((pod,))
         # A device is unknown if the old NodeClaim's allocatable does not list it. Huge pages count as a
         # device. Fetch the NodeClaim only if the Pod requests a device.
-        if not any(map(is_extended, requests)):
-            continue
-        for name in unlisted_extended_resources(claim(), requests):
+        has_device = any(map(is_extended, requests))
+        for name in unlisted_extended_resources(claim(), requests) if has_device else ():
             return (
                 f"Pod {pod.key} requests the resource {name}, which is missing from the "
                 "NodeClaim's status.allocatable. Karpenter would therefore provision no node for "

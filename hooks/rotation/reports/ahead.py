@@ -1,0 +1,17 @@
+"""Explains in an Event why a node is rotated before it is due."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from hooks.rotation.context import View
+from hooks.rotation.policy.ahead import AHEAD_EXPLANATION, is_ahead
+
+
+def why_early(view: View, at: datetime) -> str:
+    """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
+    governed, claim = view.governed, view.claim
+    if governed is None or claim is None or not governed.policy.rotate_ahead:
+        return ""
+    early = is_ahead(governed.policy, view.pool, claim, governed.schedule, at)
+    return f" {AHEAD_EXPLANATION}" if early else ""
