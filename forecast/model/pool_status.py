@@ -18,6 +18,7 @@ from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
@@ -113,7 +114,7 @@ def pool_status_of(
             for n in nodes
             if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
         }
-        situation = governed.situation.without_nodes(opted_out)
+        situation = Situation(lane, governed.policy, opted_out=opted_out)
         due, _, next_due = rotation_queue(situation)
         ahead = situation.ahead
         eligible = {claim.name for claim in due} - {

@@ -73,10 +73,6 @@ class Situation:
         self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
         self._opted_out = opted_out
 
-    def without_nodes(self, opted_out: Container[str]) -> Situation:
-        """Return the situation in which the plan for ``rotateAhead`` leaves out the named Nodes."""
-        return Situation(self.obs, self.policy, self.still_drains, opted_out)
-
     @lazy
     def ahead(self) -> Ahead:
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""

@@ -47,7 +47,9 @@ def without_opted_out_nodes(situation: Situation, reader: Reader, by: datetime) 
         return situation
     nodes = reader.some_nodes(Selector(((names.NODEPOOL_LABEL, situation.pool.name),)), LIST_LIMIT)
     opted_out = {node.name for node in nodes if node.opted_out}
-    return situation.without_nodes(opted_out) if opted_out else situation
+    if not opted_out:
+        return situation
+    return Situation(situation.obs, situation.policy, situation.still_drains, opted_out)
 
 
 def with_reserves(
