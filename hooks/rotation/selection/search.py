@@ -104,16 +104,21 @@ class Search(ABC):
             elif blocker.reason is Reason.AWAITING_REPLACEMENT and (pool.static or pool.limits):
                 # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
                 break
-        if blocked and (pressed := self._first_on_last_chance(blocked, workloads, found.claim)):
-            result, blocker = self._check(replace(self.candidate(pressed), pressed_by_queue=True))
-            if blocker is None:
-                found = replace(found, claim=pressed, workloads=result.workloads, last_chance=True)
-                blocked = [each for each in blocked if each[0] is not pressed]
+        pressed = self._first_on_last_chance(blocked, workloads, found.claim) if blocked else None
+        if pressed is not None and (forced := self._force(pressed)) is not None:
+            found = replace(found, claim=pressed, workloads=forced.workloads, last_chance=True)
+            blocked = [each for each in blocked if each[0] is not pressed]
         return replace(found, blocked=tuple(blocked), awaited=self._awaited) if workloads else found
 
+    @abstractmethod
     def _examine(self, claim: Claim) -> Examined | None:
-        """Check the NodeClaim's Node. None ends the search, because the Node cannot be checked now."""
-        return self._check(self.candidate(claim))
+        """Return the result of ``_check``. None ends the search, because the Node cannot be checked now."""
+
+    def _force(self, claim: Claim) -> NodeCheckResult | None:
+        """Check the Node again on its last chance. Return None if the NodeClaim is still blocked."""
+        # This read must not be put off for lack of time, and a search makes it for one node at most.
+        result, blocker = self._check(replace(self.candidate(claim), pressed_by_queue=True))
+        return result if blocker is None else None
 
     def _check(self, candidate: Candidate) -> Examined:
         if blocker := candidate_blocker(candidate, NODE_CHECKS):
