@@ -44,7 +44,7 @@ class Inputs:
     manifest_findings: tuple[tuple[str, Finding], ...] = ()
     """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False
-    """Whether the hook server is configured to start no rotations. See :func:`is_suspended`."""
+    """Whether the hook server is configured to start no rotations."""
     disruptions: tuple[Disruption, ...] = ()
     """The ``spec.disruption`` of each NodePool, in the order of ``pools``."""
     policy_warnings: tuple[tuple[str, Finding], ...] = ()

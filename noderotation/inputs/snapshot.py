@@ -71,7 +71,7 @@ _TIMESTAMP_ANNOTATIONS: Final = (
 def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
     """Parse Kubernetes objects into a :class:`Snapshot`.
 
-    Raise :class:`noderotation.inputs.documents.InputError` if an object cannot be parsed.
+    Raise :class:`noderotation.console.InputError` if an object cannot be parsed.
     """
     builder = SnapshotBuilder()
     for document in objects:
@@ -82,7 +82,7 @@ def parse_snapshot(objects: Iterable[Document]) -> Snapshot:
 class SnapshotBuilder:
     """Parses Kubernetes objects one at a time, and builds a :class:`Snapshot` of those added so far.
 
-    The methods raise :class:`noderotation.inputs.documents.InputError` if an object cannot be parsed.
+    The methods raise :class:`noderotation.console.InputError` if an object cannot be parsed.
     """
 
     def __init__(self) -> None:
