@@ -59,6 +59,8 @@ class Rotations:
         lane = replace(
             candidate.situation.lane,
             anchor=node.claim.name,
+            anchor_uid=node.claim.uid,
+            for_drift=node.claim.name if node.trigger == "Drifted" else None,
             mode=mode,
             workloads=node.load.workloads,
             moving=move,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
+from operator import eq
 from typing import Any, Final
 
-from hooks import names
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.records import valid_record
 from hooks.rotation.model.durations import parse_timestamp
@@ -17,15 +17,15 @@ from hooks.rotation.model.records import Move
 
 _PARSERS: Final[Mapping[object, Callable[[str], Any]]] = {
     str | None: lambda text: text or None,
-    bool: lambda text: text == names.DRAINING,
     ParsedTime: parse_timestamp,
     Mode: lambda text: next((mode for mode in Mode if mode == text), Mode.SURGE),
     frozenset[str]: lambda text: frozenset(text.split(",") if text else ()),
     Move | None: partial(valid_record, Move),
 }
-"""The function that parses an annotation's value, for each type that a field can have."""
+"""The function that parses an annotation's value, for each type of field other than ``bool``."""
 _FIELDS: Final = {
-    stored.key: (name, _PARSERS[kind]) for name, (kind, stored) in STORED_FIELDS.items()
+    stored.key: (name, partial(eq, stored.true_value) if kind is bool else _PARSERS[kind])
+    for name, (kind, stored) in STORED_FIELDS.items()
 }
 
 

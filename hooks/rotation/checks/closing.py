@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks import pool_checks, start
+from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
@@ -36,16 +36,7 @@ AT_LIMITS: Final = "the NodePool's spec.limits do not allow another node of this
 MIN_CLOSED_TIME: Final = timedelta(minutes=5)
 """How long a Node stays closed before an unhealthy workload reopens it, because health can flicker."""
 _TAINT: Final = (Taint(names.CLOSED, "NoSchedule"),)
-_STOPPING_CHECKS: Final = (
-    start.PoolCheck(pool_checks.no_fatal_finding),
-    start.PoolCheck(pool_checks.server_not_suspended),
-    start.PoolCheck(pool_checks.policy_not_suspended),
-    start.PoolCheck(pool_checks.records_are_valid),
-    start.PoolCheck(pool_checks.not_halted),
-    start.PoolCheck(pool_checks.not_frozen),
-    start.PoolCheck(pool_checks.not_a_dry_run),
-)
-"""The start checks with which a user or a failure stops all rotations of a NodePool."""
+_STOPPING_CHECKS: Final = tuple(check for check in start.POOL_CHECKS if check.reopens)
 
 
 def pool_obstacle(situation: Situation) -> str:

@@ -80,6 +80,8 @@ class PoolCheck(_Check[Callable[[Situation], StartBlocker | None]]):
 
     routine: bool = False
     """Whether a failure is a normal wait, or is reported elsewhere, so that ``status.heldBy`` omits it."""
+    reopens: bool = False
+    """Whether a failure stops all rotations for so long that no Node stays closed for ``spec.jobs``."""
 
 
 class ClaimCheck(_Check[Callable[[Situation, Claim], StartBlocker | None]]):
@@ -123,12 +125,12 @@ StartCheck: TypeAlias = (
 
 # Keep the entries of one class together.
 START_CHECKS: Final[tuple[StartCheck, ...]] = (
-    PoolCheck(no_fatal_finding, routine=True),
-    PoolCheck(server_not_suspended),
-    PoolCheck(policy_not_suspended),
-    PoolCheck(records_are_valid),
-    PoolCheck(not_halted),
-    PoolCheck(not_frozen),
+    PoolCheck(no_fatal_finding, routine=True, reopens=True),
+    PoolCheck(server_not_suspended, reopens=True),
+    PoolCheck(policy_not_suspended, reopens=True),
+    PoolCheck(records_are_valid, reopens=True),
+    PoolCheck(not_halted, reopens=True),
+    PoolCheck(not_frozen, reopens=True),
     PoolCheck(window_is_open, routine=True),
     PoolCheck(not_excluded),
     PoolCheck(no_untracked_drain, routine=True),
@@ -138,7 +140,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     PoolCheck(failure_pause_is_over, routine=True),
     PoolCheck(pool_is_ready),
     # The dry run is the last check of the NodePool, because it reports what would start otherwise.
-    PoolCheck(not_a_dry_run),
+    PoolCheck(not_a_dry_run, reopens=True),
     ClaimCheck(not_in_another_lane),
     ClaimCheck(claim_is_idle),
     ClaimCheck(claim_is_ready),

@@ -35,6 +35,8 @@ class Stored(NamedTuple):
 
     key: str
     outlives_rotation: bool = False
+    true_value: str = names.TRUE
+    """The annotation's value that makes a ``bool`` field true."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +47,9 @@ class Lane:
     anchor: Annotated[str | None, Stored(names.ACTIVE_ROTATION)] = None
     """The name of the NodeClaim being rotated, or None if the lane is free."""
     anchor_uid: Annotated[str | None, Stored(names.ACTIVE_ROTATION_UID)] = None
-    delete_decided: Annotated[bool, Stored(names.ACTIVE_ROTATION_STATE)] = False
+    delete_decided: Annotated[
+        bool, Stored(names.ACTIVE_ROTATION_STATE, true_value=names.DRAINING)
+    ] = False
     draining_at: Annotated[ParsedTime, Stored(names.DRAINING_AT)] = None
     surge_wait: Annotated[str | None, Stored(names.SURGE_WAIT)] = None
     mode: Annotated[Mode, Stored(names.ROTATION_MODE)] = Mode.SURGE

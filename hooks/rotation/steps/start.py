@@ -164,7 +164,8 @@ def _selection_blocker(view: View, governed: Governed, selection: Selection) -> 
     # Report the first blocked NodeClaim in rotation order, and the earliest time at which any block ends.
     claim, blocker = selection.blocked[0]
     until = min((other.until for _, other in selection.blocked if other.until), default=None)
-    return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {blocker.detail}")
+    why = blocker.detail or blocker.reason.traits.meaning
+    return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {why}")
 
 
 def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:

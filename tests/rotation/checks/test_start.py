@@ -21,8 +21,10 @@ from hooks.rotation.checks.start import (
     POOL_CHECKS,
     START_CHECKS,
     WORKLOAD_CHECKS,
+    WorkloadCheck,
     pool_blocker,
 )
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -160,6 +162,14 @@ def test_a_decided_fallback_waits_for_a_canary_in_the_delete_guard() -> None:
     taken = replace(LATE, state=ClaimState.DRAINING)
     refusal, _ = delete_guard(Live(the_pool=beside_canary, claims=(taken,)), delete)
     assert refusal is Reason.AWAITING_CANARY
+
+
+def test_a_node_that_is_skipped_without_a_detail_is_explained_by_the_reason(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    check = WorkloadCheck(lambda _: StartBlocker(Reason.WORKLOAD_BUSY))
+    monkeypatch.setattr("hooks.rotation.selection.search.WORKLOAD_CHECKS", (check,))
+    assert _decide(OPEN).detail == f"NodeClaim old: {Reason.WORKLOAD_BUSY.traits.meaning}"
 
 
 def test_the_list_is_in_the_order_in_which_its_checks_run() -> None:

@@ -8,10 +8,13 @@ from typing import Any
 
 import pytest
 
+from hooks.rotation.checks.start import POOL_CHECKS, PoolCheck
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.status import status_of
 
@@ -53,6 +56,18 @@ def test_the_status_shows_a_hold(seen: Observation, word: str, says: str) -> Non
     status = status_of(POLICY, (POLICY,), (seen.pool,), None, NOW, suspended=seen.suspended)
     assert (status.held_by, status.ready.status) == ((word,), "True")
     assert says in status.ready.message
+
+
+@pytest.mark.parametrize(("routine", "shown"), [(False, ("driftLoop",)), (True, ())])
+def test_a_new_check_is_shown_by_its_reason_unless_it_is_routine(
+    monkeypatch: pytest.MonkeyPatch, shown: tuple[str, ...], *, routine: bool
+) -> None:
+    check = PoolCheck(lambda _: StartBlocker(Reason.DRIFT_LOOP, NOW + MINUTE), routine=routine)
+    monkeypatch.setattr("hooks.rotation.reports.held_by.POOL_CHECKS", (*POOL_CHECKS, check))
+    status = status_of(POLICY, (POLICY,), (POOL,), None, NOW)
+    assert status.held_by == shown
+    assert (Reason.DRIFT_LOOP.traits.meaning in status.ready.message) is not routine
+    assert (status.resync_after == MINUTE) is not routine
 
 
 def test_the_status_is_made_anew_when_a_freeze_ends() -> None:
