@@ -21,7 +21,7 @@ class ActiveRotation:
 
     claim: Claim
     lane: Lane
-    """The lane that records the rotation. It is empty for a drain that no lane records."""
+    """The lane that records the rotation. It has no anchor for a drain that no lane records."""
     start: datetime
     deleted: datetime | None
     successor: Claim | None
@@ -36,8 +36,9 @@ class ActiveRotation:
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time."""
     lanes, rotations = {lane.anchor: lane for lane in obs.pool.active_lanes}, []
+    untracked = Lane(mode=obs.pool.lanes[0].mode)
     for claim in obs.claims:
-        lane, deleted = lanes.get(claim.name) or Lane(), claim.deleting_since
+        lane, deleted = lanes.get(claim.name, untracked), claim.deleting_since
         # A NodeClaim is being rotated if one of the NodePool's active-rotation annotations names it. A
         # NodeClaim that noderotation has deleted also counts while it drains, even without the annotation.
         if (

@@ -113,7 +113,8 @@ class AttemptPredictor:
         pulled_at = self._pulled_at(node, ready_at)
         if node.deadline is not None and pulled_at >= node.deadline:
             return Attempt(Mode.SURGE, start, None, node.deadline)
-        return self._simulate_drain(node, Mode.SURGE, start, pulled_at)
+        attempt = self._simulate_drain(node, Mode.SURGE, start, pulled_at)
+        return replace(attempt, pulls_from=ready_at) if ready_at < pulled_at else attempt
 
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime

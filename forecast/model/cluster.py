@@ -43,9 +43,8 @@ class SimulatedPool:
 
     def __init__(self, obs: Observation, policy: Policy, clock: EventQueue) -> None:
         self.policy, self._obs, self._clock = policy, obs, clock
-        # The forecast assumes that a static NodePool is not waiting for further nodes.
-        replicas = min(obs.pool.replicas, sum(not claim.deleting for claim in obs.claims))
-        self._pool = replace(without_rotations(obs.pool), replicas=replicas)
+        # The forecast replaces nodes one for one, so a static NodePool never waits for its full size.
+        self._pool = replace(without_rotations(obs.pool), replicas=0)
         numbers = {*range(1, policy.parallelism + 1), *(lane.number for lane in obs.pool.lanes)}
         self.lanes = {number: self._pool.lane(number) for number in sorted(numbers)}
         self.awaited: str | None = None
@@ -85,15 +84,23 @@ class SimulatedPool:
         for node in self.in_progress:
             attempt, deleted = node.attempts[-1], self._is_deleted(node)
             state = ClaimState.DRAINING if deleted else ClaimState.PENDING
-            if claims[node.claim.name].state is not state:
+            known, successor = claims[node.claim.name], self._successor_of(node)
+            if (known.state, known.surge_claim) != (state, successor):
                 claims[node.claim.name] = replace(
                     node.claim,
                     state=state,
                     started_at=attempt.start,
-                    surge_claim=None,
+                    surge_claim=successor,
                     deleting_since=attempt.deleted if deleted else None,
                 )
         return claims
+
+    def _successor_of(self, node: SimulatedNode) -> str | None:
+        """Return the name of the new node's NodeClaim from the time at which the rotation has found it."""
+        # The snapshot's annotation belongs to the first attempt.
+        found = node.claim.surge_claim if len(node.attempts) == 1 else None
+        is_pulling = (node.attempts[-1].pulls_from or NEVER) <= self._clock.now
+        return found or (node.successor_name if is_pulling else None)
 
     def _is_deleted(self, node: SimulatedNode) -> bool:
         return (node.attempts[-1].deleted or NEVER) <= self._clock.now
@@ -116,7 +123,7 @@ class SimulatedPool:
         attempts, slow = [n.attempts[-1] for n in self.in_progress], usual_surge_time(self.policy)
         times = (
             *self._ready_at.values(),
-            *(each.deleted for each in attempts),
+            *(at for each in attempts for at in (each.pulls_from, each.deleted)),
             *(add_clamped(each.start, slow + TICK) for each in attempts),
         )
         return min((at for at in times if at and at > self._clock.now), default=None)

@@ -172,9 +172,7 @@ def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
 
 def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode:
     """Return the simulated node that Karpenter creates from the NodePool's template to replace ``old``."""
-    # The new node is named after the existing NodeClaim that it descends from: NAME+1, then NAME+2, and so
-    # on. Such a name cannot collide with the name of a real NodeClaim.
-    name = f"{old.origin}+{old.generation + 1}"
+    name = old.successor_name
     claim = Claim(
         name=name,
         uid=name,

@@ -106,10 +106,13 @@ class PoolSimulator:
         model = self._model
         state, now = model.state, model.now
         lane = self._free_lane()
-        if lane is None or None in state.in_progress.values():
+        situation = None if lane is None else model.situation(lane)
+        blocker = None if situation is None else pool_blocker(situation)
+        if situation is None or (
+            blocker and blocker.reason is Reason.DRAINING and situation.still_drains
+        ):
             return cause_of_busy_lanes(next(reversed(state.in_progress))), None
-        situation = model.situation(lane)
-        if blocker := pool_blocker(situation):
+        if blocker is not None:
             model.wait_for(blocker)
             return causes.cause_of_blocker(blocker), None
         model.queue.demote_first(situation)

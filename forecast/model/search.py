@@ -35,7 +35,11 @@ from hooks.rotation.model.records import Move
 from hooks.rotation.policy.due import fallback_applies, mode_for
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection, choose
-from hooks.rotation.successor.nodepool_limits import exceeded_limits, instance_capacity
+from hooks.rotation.successor.nodepool_limits import (
+    exceeded_limits,
+    instance_capacity,
+    with_successors_of,
+)
 
 
 class SimulatedSearch:
@@ -159,11 +163,14 @@ class _Candidate(Candidate):
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
+        # The simulated usage leaves out the successors that exist beside their old nodes.
+        running = self.situation.running if self.mode is Mode.SURGE else ()
+        beside = [e.claim for e in running if not (e.awaits_successor or e.lane.delete_decided)]
         # Without other surges, the usage is that of the snapshot, for which the answer is known.
         alone = self.life.load.exceeded_limits
-        if alone or obs is self.situation.obs:
+        if alone or (obs is self.situation.obs and not beside):
             return alone
-        return exceeded_limits(obs.pool, instance_capacity(self.claim))
+        return exceeded_limits(with_successors_of(obs.pool, beside), instance_capacity(self.claim))
 
     @override
     def _on_own_last_chance(self) -> bool:

@@ -148,6 +148,8 @@ class Attempt:
     """Whether the node is drained in spite of a hazard, because this is its last chance."""
     closed: datetime | None = None
     """When the node is closed to new Pods for this attempt, or None if the node stays open."""
+    pulls_from: datetime | None = None
+    """When the new node is Ready, if a pre-pull then delays the delete."""
 
 
 @dataclass(slots=True, eq=False)
@@ -185,6 +187,11 @@ class SimulatedNode:
     def rotation(self) -> Attempt | None:
         """The attempt that successfully rotates this node, or None if no attempt succeeds."""
         return self.attempts[-1] if self.attempts and self.attempts[-1].deleted else None
+
+    @property
+    def successor_name(self) -> str:
+        """The name of the future node that replaces this one. No real NodeClaim can have such a name."""
+        return f"{self.origin}+{self.generation + 1}"
 
     @property
     def is_rotated_early(self) -> bool:

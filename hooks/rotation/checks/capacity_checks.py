@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from fractions import Fraction
 from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate
@@ -14,8 +13,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.successor.nodepool_limits import instance_capacity, with_minimum_cpus
-from hooks.rotation.successor.pod_requests import sum_resources
+from hooks.rotation.successor.nodepool_limits import with_successors_of
 
 MAX_ANNOTATION_BYTES: Final = 192 * 1024
 """The size of a NodePool's annotations beyond which no further lane starts.
@@ -110,13 +108,7 @@ def _with_pending_successors(candidate: Candidate) -> Observation:
     Each other rotation that is waiting for a new node adds one node of the same size as its old node, so
     that concurrent rotations do not count on the same free capacity.
     """
-    obs, pool = candidate.situation.obs, candidate.situation.pool
+    obs = candidate.situation.obs
     waiting = (other.claim for other in candidate.situation.running if other.awaits_successor)
-    successors = [
-        {**with_minimum_cpus(pool, instance_capacity(claim)), "nodes": Fraction(1)}
-        for each in waiting
-        if (claim := candidate.reader.claim(each.name)) is not None
-    ]
-    if not successors:
-        return obs
-    return replace(obs, pool=replace(pool, used=sum_resources((pool.used, *successors))))
+    successors = [claim for each in waiting if (claim := candidate.reader.claim(each.name))]
+    return replace(obs, pool=with_successors_of(obs.pool, successors)) if successors else obs

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
@@ -56,6 +56,15 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
     min_cpus, _ = cpu_count_range(pool)
     below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
+
+
+def with_successors_of(pool: Pool, claims: Iterable[Claim]) -> Pool:
+    """Return the NodePool with one more node in use for each of the NodeClaims, of that NodeClaim's size."""
+    nodes = (
+        {**with_minimum_cpus(pool, instance_capacity(claim)), _NODES: Fraction(1)}
+        for claim in claims
+    )
+    return replace(pool, used=sum_resources((pool.used, *nodes)))
 
 
 def limits_blocking_successor(
