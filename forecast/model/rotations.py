@@ -18,7 +18,6 @@ from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.capacity import NEVER
 from hooks.rotation.policy.due import due_at, is_requested
-from hooks.rotation.steps.rollback import ASSUMED_RETRY_COUNT
 
 
 class Rotations:
@@ -113,9 +112,8 @@ class Rotations:
         has_failed = not (node.rotation or is_cancelled) and now < (node.deadline or NEVER)
         if has_failed:
             # After a failure, the whole NodePool pauses.
-            count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
             node.claim = replace(
-                claim, state=ClaimState.FAILED, failed_at=now, retry_count=count + 1
+                claim, state=ClaimState.FAILED, failed_at=now, retry_count=claim.failed_attempts + 1
             )
             model.state.last_failure_at = now
         lane = model.state.end_rotation(node)

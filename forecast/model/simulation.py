@@ -25,9 +25,8 @@ from forecast.model.pool_simulator import PoolSimulator
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.policy.governance import Governance
+from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.rotation.steps.start import NOT_GOVERNED
 
 _SPAN_GROWTH: Final = 8
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.images import PullRecord
@@ -13,6 +14,8 @@ from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
 from hooks.rotation.model.selectors import Requirement
+
+_ASSUMED_RETRY_COUNT: Final = 4
 
 
 class ClaimState(StrEnum):
@@ -88,6 +91,11 @@ class Claim:
         )
         # Without the Initialized condition, use `ready`, because Ready implies Initialized.
         return next(statuses, self.ready)
+
+    @property
+    def failed_attempts(self) -> int:
+        """The number of failed attempts. An invalid ``retry-count`` gives the longest backoff."""
+        return self.retry_count if isinstance(self.retry_count, int) else _ASSUMED_RETRY_COUNT
 
     @property
     def was_frozen(self) -> bool:

@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Final
 
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector, matches
 
 
@@ -25,6 +27,14 @@ class GovernanceKind(StrEnum):
     """Several RotationPolicies match the NodePool with equally specific selectors, so none applies."""
     INVALID = "invalid"
     """The most specific matching RotationPolicy is invalid. No less specific policy takes its place."""
+
+
+NOT_GOVERNED: Final = {
+    GovernanceKind.NONE: Reason.NO_POLICY,
+    GovernanceKind.CONFLICT: Reason.POLICY_CONFLICT,
+    GovernanceKind.INVALID: Reason.POLICY_INVALID,
+}
+"""The reason that a sync reports for each way of having no policy."""
 
 
 @dataclass(frozen=True, slots=True)

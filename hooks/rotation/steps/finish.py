@@ -17,6 +17,7 @@ from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.governance import NOT_GOVERNED
 from hooks.rotation.reports import events
 from hooks.rotation.state.annotations import (
     clear_delete_decision,
@@ -25,7 +26,6 @@ from hooks.rotation.state.annotations import (
     record_rotation_success,
 )
 from hooks.rotation.steps.protect import record_successor, unprotect
-from hooks.rotation.steps.start import NOT_GOVERNED
 
 
 def stand_down(view: View) -> Decision:

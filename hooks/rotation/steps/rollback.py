@@ -61,8 +61,6 @@ _POSTPONED: Final = (
     "The rotation was rolled back and will start again later, because the drain could not safely "
     "begin within surge.readyTimeout"
 )
-ASSUMED_RETRY_COUNT: Final = 4
-"""The value assumed for an invalid ``retry-count`` annotation. It gives the longest backoff (8 times)."""
 MAX_RETRY_COUNT: Final = 999_999
 """The highest value written to the ``retry-count`` annotation. The backoff stops growing long before."""
 
@@ -194,8 +192,7 @@ def _fail_attempt(
     requests that delete unused new nodes.
     """
     claim = rotation.claim
-    count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
-    retry_count = min(count + 1, MAX_RETRY_COUNT)
+    retry_count = min(claim.failed_attempts + 1, MAX_RETRY_COUNT)
     event = events.failed_event(rotation.view, claim, retry_count, text)
     changes = record_attempt_end(ClaimState.FAILED, rotation.now) | {
         names.RETRY_COUNT: str(retry_count)
@@ -370,7 +367,7 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
     # A failure that starts no pause leaves no trace on the NodePool, so it is always in doubt for a while.
     if reported if _pauses_pool(claim) else not recent:
         return None
-    count = claim.retry_count if isinstance(claim.retry_count, int) else ASSUMED_RETRY_COUNT
+    count = claim.failed_attempts
     if count < 1:
         # The cleanup of orphaned annotations marked the NodeClaim failed, which is not a failed attempt.
         return None

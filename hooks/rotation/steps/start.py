@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate
@@ -24,7 +23,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import has_drift_loop, mode_for, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
-from hooks.rotation.policy.governance import Governance, GovernanceKind
+from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import event_about, event_name, with_period
 from hooks.rotation.selection.search import Selection, awaited_annotation, choose
@@ -40,12 +39,6 @@ from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.drift import record_drift_start
 from hooks.rotation.steps.protect import unprotect
-
-NOT_GOVERNED: Final = {
-    GovernanceKind.NONE: Reason.NO_POLICY,
-    GovernanceKind.CONFLICT: Reason.POLICY_CONFLICT,
-    GovernanceKind.INVALID: Reason.POLICY_INVALID,
-}
 
 
 def begin(view: View) -> Decision:
