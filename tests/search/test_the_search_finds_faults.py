@@ -16,7 +16,7 @@ import pytest
 from hooks import names
 from hooks.cluster import apply
 from hooks.rotation import context, reconcile
-from hooks.rotation.checks import guards, pre_delete, start
+from hooks.rotation.checks import guards, pool_checks, pre_delete
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Node
@@ -135,7 +135,7 @@ def _halted(situation: Situation) -> StartBlocker | None:
 SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., object]], ...]]] = {
     "halt: started in a halted pool": (
         "a verification times out",
-        ((start, "halt_of", _none), (guards, "not_halted", _halted)),
+        ((pool_checks, "halt_of", _none), (guards, "not_halted", _halted)),
     ),
     "halt: deleted in a halted pool": (
         "a verification times out",
@@ -143,11 +143,11 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "health: drained a degraded workload": (
         "a degraded workload",
-        ((pre_delete, "find_hazards", _no_hazards),),
+        ((pre_delete, "hazards_under", _no_hazards),),
     ),
     "canary: two nodes drained": ("two lanes, a new image", ((pre_delete, "canary_ahead", _none),)),
     "canary: drained before the soak": ("two lanes, a new image", ((verify, "proven_at", _none),)),
-    "recovery: a lane was reused": ("a lane awaits recovery", ((start, "blocks_lane", _none),)),
+    "recovery: a lane was reused": ("a lane awaits recovery", ((pool_checks, "blocks_lane", _none),)),
     "drift: deleted a node": ("drift", ((guards, "is_due", _yes),)),
     "L1: left at rest: noderotation.io/verifying": (
         "a lane awaits recovery",
