@@ -39,8 +39,8 @@ DISTURBANCES = {
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
-    # With two disturbances, these two beginnings take three quarters of the time.
-    DISTURBANCES |= {"idle": 1, "failed": 1}
+    # With two disturbances, these three beginnings take nine tenths of the time.
+    DISTURBANCES |= {"idle": 1, "failed": 1, "running": 1}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))

@@ -16,8 +16,12 @@ from tests.support.mutants import (
     Substitution,
     mutate,
 )
+from tests.support.sizes import sized
 
 EVERY = (*MUTANTS, *MORE_MUTANTS, *DRAIN_MUTANTS)
+SAMPLE = ("the cordon is left out", "every eviction is allowed", "the webhook isn't registered")
+"""The fixtures kill the mutants in seconds. That the demo finds each of them too takes minutes to show."""
+PLAYED = sized([mutant for mutant in EVERY if mutant.name in SAMPLE], soak=list(EVERY))
 pytestmark = pytest.mark.timeout(2 * LONGEST)
 
 
@@ -27,7 +31,7 @@ def demo(mutant: Mutant, folder: Path) -> Ran:
 
 
 @pytest.mark.slow_except("the-cordon-is-left-out")
-@pytest.mark.parametrize("mutant", EVERY, ids=lambda mutant: mutant.name.replace(" ", "-"))
+@pytest.mark.parametrize("mutant", PLAYED, ids=lambda mutant: mutant.name.replace(" ", "-"))
 def test_it_is_found(mutant: Mutant, tmp_path: Path) -> None:
     ran = demo(mutant, tmp_path)
     assert (ran.status, ran.stderr) == (1, "")
