@@ -147,7 +147,10 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "canary: two nodes drained": ("two lanes, a new image", ((pre_delete, "canary_ahead", _none),)),
     "canary: drained before the soak": ("two lanes, a new image", ((verify, "proven_at", _none),)),
-    "recovery: a lane was reused": ("a lane awaits recovery", ((pool_checks, "blocks_lane", _none),)),
+    "recovery: a lane was reused": (
+        "a lane awaits recovery",
+        ((pool_checks, "blocks_lane", _none),),
+    ),
     "drift: deleted a node": ("drift", ((guards, "is_due", _yes),)),
     "L1: left at rest: noderotation.io/verifying": (
         "a lane awaits recovery",
