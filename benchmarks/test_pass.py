@@ -138,8 +138,6 @@ def _log_to_memory() -> Iterator[None]:
     structlog.reset_defaults()
 
 
-# The figures are CPU times. CI runs this at a low priority, so the wall time can be many times as long.
-@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", SCENES)
 def test_a_pass_costs_less_than_reading_the_request_with_json(name: str) -> None:
     """Prints the medians; fails above the bounds."""

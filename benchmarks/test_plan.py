@@ -46,9 +46,7 @@ def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
-def test_a_month_of_100_nodes(tmp_path: Path, spread: float, *, brief: bool) -> None:
-    if brief and not spread:
-        pytest.skip("a brief run measures only one of the clusters")
+def test_a_month_of_100_nodes(tmp_path: Path, spread: float) -> None:
     used = median_of_runs(lambda: measured(tmp_path, fleet(100, 14, spread=spread), "30d"))
     assert used["seconds"] < 1
 
