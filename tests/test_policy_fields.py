@@ -28,7 +28,7 @@ from tests.protocol.test_crd import hook_side
 
 SPEC: Final = schema()["properties"]["spec"]
 TEXTS: Final = (
-    *("7m", "11m", "13m", "3%", "4%", "01:00", "02:00", "03:00"),
+    *("7m", "11m", "13m", "0s", "3%", "4%", "01:00", "02:00", "03:00"),
     *(f"2027-01-0{day}T00:00:00Z" for day in (1, 2, 3)),
     *("Asia/Tokyo", "Europe/Berlin"),
 )
@@ -180,6 +180,17 @@ def row_of(path: str) -> str:
 
 def test_the_table_of_defaults_has_the_same_fields() -> None:
     assert sections().keys() == set(map(row_of, FIELDS))
+
+
+@pytest.mark.parametrize(
+    ("path", "default"), re.findall(r"(?m)^\| `([\w.]+)` \| `(\S+)` \| \[", PAGE)
+)
+def test_the_documented_default_equals_leaving_the_field_out(path: str, default: str) -> None:
+    stated, omitted = copy.deepcopy(base()), copy.deepcopy(base())
+    put(stated, path, yaml.safe_load(default))
+    put(omitted, path, None)
+    assert isinstance(parsed(stated), Policy)
+    assert parsed(stated) == parsed(omitted)
 
 
 @every_field
