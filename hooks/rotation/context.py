@@ -343,7 +343,7 @@ class GovernedRotation(Rotation):
             uid=self.claim.uid,
             mode=self.lane.mode,
             policy=self.policy,
-            suspended=situation.obs.suspended,
+            suspended=situation.suspended,
             now=self.now,
             successor=self.successor,
             still_drains=situation.still_drains,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.checks.candidate import Candidate, PoolSituation, Situation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
@@ -17,7 +17,7 @@ MINUTE = timedelta(minutes=1)
 ZONES = ("test-zone-a", "test-zone-b")
 
 
-def a_request_waits_five_minutes(situation: Situation) -> StartBlocker | None:
+def a_request_waits_five_minutes(situation: PoolSituation) -> StartBlocker | None:
     asked = situation.pool.due_before
     if situation.pool.name != "pool" or not isinstance(asked, datetime):
         return None

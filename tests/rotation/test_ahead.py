@@ -186,6 +186,13 @@ def test_the_next_node_takes_the_place_of_one_that_is_skipped() -> None:
     assert starts(week(*world)).startswith("c 4 02:09")
 
 
+def test_a_node_takes_that_place_only_if_its_nodeclaim_passes_the_checks() -> None:
+    nodes = burst(7)
+    nodes[2] = node("c", "140h", marks=ours(state="failed", failed_at="yesterday"))
+    world = (AHEAD, pool(), *nodes, pod("db", "a"), pod("db", "b"), budget("db"))
+    assert sync("50h10m", *world).claim == "d"
+
+
 def test_no_harmful_drain_is_forced_before_the_node_is_due() -> None:
     world = (AHEAD, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), budget("db"))
     assert sync("50h10m", *world).step is Step.IDLE

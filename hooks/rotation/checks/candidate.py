@@ -55,12 +55,36 @@ class Running:
         return not self.lane.delete_decided and not self.claim.surge_claim
 
 
-class Situation:
-    """The NodePool, lane, policy and time from which noderotation decides whether a rotation may start.
+class PoolSituation:
+    """The NodePool, lane, policy and time from which noderotation decides whether any rotation may start.
 
+    It has no NodeClaims, because the delete guard and the policy's status run the checks without them.
     ``still_drains`` is the name of a deleted NodeClaim that Karpenter is still draining although no lane
-    records its rotation, or None. The Nodes named in ``opted_out`` are known to need no rotation.
+    records its rotation, or None.
     """
+
+    def __init__(self, obs: Observation, policy: Policy, still_drains: str | None = None) -> None:
+        self.policy, self.still_drains, self.suspended = policy, still_drains, obs.suspended
+        self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
+
+    @lazy
+    def schedule(self) -> Schedule:
+        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
+        return compute_schedule(self.policy, self.pool, self.now)
+
+    @lazy
+    def other_lanes(self) -> list[Lane]:
+        """The NodePool's other lanes, including free lanes that still have annotations."""
+        return self.pool.other_lanes(self.lane)
+
+    @lazy
+    def claims_of_other_lanes(self) -> frozenset[str]:
+        """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
+        return other_rotating_claims(self.pool, self.lane)
+
+
+class Situation(PoolSituation):
+    """A NodePool's situation with its NodeClaims. The Nodes named in ``opted_out`` need no rotation."""
 
     def __init__(
         self,
@@ -69,9 +93,8 @@ class Situation:
         still_drains: str | None = None,
         opted_out: Container[str] = (),
     ) -> None:
-        self.obs, self.policy, self.still_drains = obs, policy, still_drains
-        self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
-        self._opted_out = opted_out
+        super().__init__(obs, policy, still_drains)
+        self.obs, self._opted_out = obs, opted_out
 
     @lazy
     def ahead(self) -> Ahead:
@@ -88,21 +111,6 @@ class Situation:
     def soon_ahead(self) -> frozenset[str]:
         """The names of the NodeClaims that will be rotated early within a day, or by the next window."""
         return self.ahead.starting_by(add_clamped(self.now, max(DAY, self.schedule.period)))
-
-    @lazy
-    def schedule(self) -> Schedule:
-        """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
-        return compute_schedule(self.policy, self.pool, self.now)
-
-    @lazy
-    def other_lanes(self) -> list[Lane]:
-        """The NodePool's other lanes, including free lanes that still have annotations."""
-        return self.pool.other_lanes(self.lane)
-
-    @lazy
-    def claims_of_other_lanes(self) -> frozenset[str]:
-        """The names of the NodeClaims that the NodePool's other rotations in progress are replacing."""
-        return other_rotating_claims(self.pool, self.lane)
 
     @lazy
     def running(self) -> list[Running]:

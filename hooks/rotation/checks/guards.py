@@ -15,7 +15,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.pool_checks import not_halted, records_are_valid
 from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import pool_blocker
@@ -81,7 +81,7 @@ def _successor_node_refusal(
     return None if host.ready else Reason.HOST_NOT_READY
 
 
-def cancellation(situation: Situation, claim: Claim) -> Reason | None:
+def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     """Return why the rotation of ``claim`` must be rolled back without counting a failure, or None.
 
     That is the case if the NodePool is halted, or if the drift that started the rotation no longer counts.
@@ -97,7 +97,7 @@ def cancellation(situation: Situation, claim: Claim) -> Reason | None:
     return None
 
 
-def may_delete_without_successor(situation: Situation, claim: Claim) -> bool:
+def may_delete_without_successor(situation: PoolSituation, claim: Claim) -> bool:
     """Return whether the old NodeClaim may be deleted now, without waiting for a new node."""
     # The policy must ask for this: through the Recreate strategy, or through a forceful fallback for a node
     # that is about to expire.
@@ -156,7 +156,7 @@ def _readiness_refusal(
     if lane.abort == claim.name:
         return Reason.ABORTED
     obs = Observation(write.now, pool, suspended=write.suspended, lane_number=lane.number)
-    situation = Situation(obs, write.policy, write.still_drains)
+    situation = PoolSituation(obs, write.policy, write.still_drains)
     if write.mode is not Mode.SURGE:
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     else:

@@ -8,7 +8,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.canary import canary_message, running_canary
-from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.model.blockers import HeldBy, StartBlocker
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -25,7 +25,7 @@ SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
 CLUSTER_SUSPENDED: Final = f"the hook server is suspended ({SUSPEND_SETTING} is true)"
 
 
-def no_fatal_finding(situation: Situation) -> StartBlocker | None:
+def no_fatal_finding(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if a configuration error makes the policy unusable for this NodePool, else None."""
     fatal = fatal_findings(situation.policy, situation.pool, situation.schedule)
     if not fatal:
@@ -37,9 +37,9 @@ def no_fatal_finding(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.FATAL_FINDING, detail=detail)
 
 
-def server_not_suspended(situation: Situation) -> StartBlocker | None:
+def server_not_suspended(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if ``NODEROTATION_SUSPEND`` suspends rotations in the whole cluster, else None."""
-    if not situation.obs.suspended:
+    if not situation.suspended:
         return None
     detail = (
         f"No rotation starts, because the environment variable {SUSPEND_SETTING} is set on "
@@ -49,7 +49,7 @@ def server_not_suspended(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.SUSPENDED, detail=detail, held_by=held_by)
 
 
-def policy_not_suspended(situation: Situation) -> StartBlocker | None:
+def policy_not_suspended(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if the policy is suspended, else None."""
     if not situation.policy.suspend:
         return None
@@ -58,7 +58,7 @@ def policy_not_suspended(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.SUSPENDED, detail=detail, held_by=held_by)
 
 
-def records_are_valid(situation: Situation) -> StartBlocker | None:
+def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if an annotation that may record a halt or a verification is invalid, else None."""
     pool = situation.pool
     if not pool.invalid_records or not situation.policy.safety.enforce:
@@ -69,7 +69,7 @@ def records_are_valid(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.MALFORMED_STATE, detail=detail, held_by=HeldBy("invalidRecord", why))
 
 
-def not_halted(situation: Situation) -> StartBlocker | None:
+def not_halted(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while the NodePool is halted because rotations failed verification, else None."""
     pool, failures = situation.pool.name, halt_of(situation.pool, situation.policy)
     if failures is None:
@@ -82,7 +82,7 @@ def not_halted(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.HALTED, detail=detail, held_by=HeldBy("halted", why))
 
 
-def not_frozen(situation: Situation) -> StartBlocker | None:
+def not_frozen(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while the NodePool's ``freeze`` annotation pauses rotations, else None."""
     # The user sets the annotation to the time at which the pause ends. An invalid value also blocks.
     freeze = situation.pool.freeze
@@ -94,7 +94,7 @@ def not_frozen(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.FROZEN, freeze, held_by=HeldBy("freeze", why, freeze))
 
 
-def window_is_open(situation: Situation) -> StartBlocker | None:
+def window_is_open(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if none of the policy's maintenance windows is open, else None."""
     windows, now = situation.policy.windows, situation.now
     if open_occurrence(windows, now) is not None:
@@ -102,7 +102,7 @@ def window_is_open(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.OUTSIDE_WINDOW, next_opening(windows, now))
 
 
-def not_excluded(situation: Situation) -> StartBlocker | None:
+def not_excluded(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker during one of the policy's exclusions (periods without rotations), else None."""
     exclusion = active_exclusion(situation.policy, situation.now)
     if exclusion is None:
@@ -113,7 +113,7 @@ def not_excluded(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.EXCLUDED, exclusion.end, exclusion.reason, held_by=held_by)
 
 
-def no_untracked_drain(situation: Situation) -> StartBlocker | None:
+def no_untracked_drain(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while the old node of a rotation that has ended is still draining, else None."""
     # `still_drains` leaves out a node whose rotation is still recorded on the NodePool as in progress.
     if situation.still_drains is None:
@@ -137,14 +137,14 @@ def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> s
     return None
 
 
-def cooldown_is_over(situation: Situation) -> StartBlocker | None:
+def cooldown_is_over(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until ``cooldownAfter`` has passed since the last successful rotation, else None."""
     # Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
     last, pause = situation.lane.last_rotation_at, situation.policy.cooldown_after
     return _paused(last, pause, situation.now, Reason.COOLING_DOWN, "last-rotation-at")
 
 
-def last_rotation_is_verified(situation: Situation) -> StartBlocker | None:
+def last_rotation_is_verified(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until the workloads that the lane's last rotation moved have recovered, else None."""
     move = situation.lane.verifying
     if move is None or not blocks_lane(move, situation.policy):
@@ -158,7 +158,7 @@ def last_rotation_is_verified(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.AWAITING_REPLACEMENT, detail=detail)
 
 
-def no_canary_is_running(situation: Situation) -> StartBlocker | None:
+def no_canary_is_running(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while another lane rotates a node onto an unproven revision, else None."""
     # A rotation without a successor also runs this check before its delete. It does not wait for a canary
     # that started later, because the delete guard puts the two in order.
@@ -170,7 +170,7 @@ def no_canary_is_running(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(canary))
 
 
-def failure_pause_is_over(situation: Situation) -> StartBlocker | None:
+def failure_pause_is_over(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until ``failurePause`` has passed since the NodePool's last failure, else None."""
     last, pause = situation.pool.last_failure_at, failure_pause(situation.policy)
     return _paused(last, pause, situation.now, Reason.FAILURE_PAUSE, "last-failure-at")
@@ -198,7 +198,7 @@ def _invalid_time(key: str, value: Malformed) -> StartBlocker:
     return StartBlocker(Reason.MALFORMED_STATE, detail=detail, held_by=HeldBy(key, why))
 
 
-def pool_is_ready(situation: Situation) -> StartBlocker | None:
+def pool_is_ready(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if Karpenter cannot add a node, such as when the NodePool is not Ready, else None."""
     pool = situation.pool
     # Nodes that fail to register are a problem only with Recreate. A rotation that waits for the new node
@@ -211,7 +211,7 @@ def pool_is_ready(situation: Situation) -> StartBlocker | None:
     return StartBlocker(Reason.NODE_POOL_NOT_READY, detail=problem, held_by=held_by)
 
 
-def not_a_dry_run(situation: Situation) -> StartBlocker | None:
+def not_a_dry_run(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if the policy is a dry run, else None."""
     if not situation.policy.dry_run:
         return None

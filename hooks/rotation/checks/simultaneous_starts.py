@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.pool_checks import not_excluded, not_frozen, window_is_open
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodepool import Pool
@@ -52,7 +52,7 @@ def _wait_ends(
     pool: Pool, policy: Policy, workloads: frozenset[str], at: datetime
 ) -> Iterator[datetime | None]:
     """Yield the end of each wait that kept the NodePool from starting at ``at``, or None if it has no end."""
-    situation = Situation(Observation(at, pool), policy)
+    situation = PoolSituation(Observation(at, pool), policy)
     for check in (window_is_open, not_excluded, not_frozen):
         blocker = check(situation)
         yield None if blocker is None else blocker.until

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final, Generic, TypeAlias, TypeVar
 
-from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.checks.candidate import Candidate, PoolSituation, Situation
 from hooks.rotation.checks.capacity_checks import (
     annotations_have_room,
     last_replacement_is_ready,
@@ -75,7 +75,7 @@ class _Check(Generic[_Function]):
 # A rotation that deletes the old node before a new node exists must pass these checks again immediately
 # before the deletion.
 @dataclass(frozen=True)
-class PoolCheck(_Check[Callable[[Situation], StartBlocker | None]]):
+class PoolCheck(_Check[Callable[[PoolSituation], StartBlocker | None]]):
     """A check of the NodePool and its policy. If the check fails, the NodePool starts no rotation."""
 
     routine: bool = False
@@ -176,7 +176,7 @@ CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(che
 
 
 def pool_blocker(
-    situation: Situation, checks: Iterable[PoolCheck] = POOL_CHECKS
+    situation: PoolSituation, checks: Iterable[PoolCheck] = POOL_CHECKS
 ) -> StartBlocker | None:
     """Return the first reason why the NodePool cannot start a rotation, or None if all ``checks`` pass."""
     for check in checks:
@@ -185,9 +185,11 @@ def pool_blocker(
     return None
 
 
-def claim_blocker(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Return the first reason why the NodeClaim cannot be rotated now, or None if all checks pass."""
-    for check in CLAIM_CHECKS:
+def claim_blocker(
+    situation: Situation, claim: Claim, checks: Iterable[ClaimCheck] = CLAIM_CHECKS
+) -> StartBlocker | None:
+    """Return the first reason why the NodeClaim cannot be rotated now, or None if all ``checks`` pass."""
+    for check in checks:
         if (blocker := check.run(situation, claim)) is not None:
             return blocker
     return None

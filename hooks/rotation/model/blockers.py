@@ -29,7 +29,7 @@ class StartBlocker:
 
     reason: Reason
     until: datetime | None = None
-    """When to check again. None means that the blocker does not end with time alone."""
+    """When the blocker ends, or None if it does not end with time alone. See also :func:`polled`."""
     detail: str = ""
     """A sentence for the log and for Events."""
     overdue: bool = False

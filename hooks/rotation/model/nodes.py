@@ -76,7 +76,7 @@ class Claim:
     capacity: Resources | None = None
     drifted_at: ParsedTime = None
     """When the ``Drifted`` condition last changed."""
-    # Only the history reads the last four fields. They are set whatever the source of the NodeClaim is.
+    # The last four fields are set whatever the source of the NodeClaim is.
     zone: str = field(default="", compare=False)
     capacity_type: str = field(default="", compare=False)
     disruption: str = ""

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
+from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.checks.node_checks import claim_is_due
+from hooks.rotation.checks.start import CLAIM_CHECKS, claim_blocker
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import LIST_LIMIT, Reader
@@ -15,6 +18,8 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import is_too_late
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import is_due, is_due_only_to_drift
+
+_RESERVE_CHECKS: Final = tuple(check for check in CLAIM_CHECKS if check.run is not claim_is_due)
 
 
 def priority_of(situation: Situation, claim: Claim) -> Priority:
@@ -65,7 +70,8 @@ def with_reserves(
         queued.add(claim.name)
         yield claim
     by_name = {claim.name: claim for claim in situation.obs.claims} if ahead.reserves else {}
-    reserves = (by_name[name] for name in ahead.reserves if name not in queued)
+    spare = (by_name[name] for name in ahead.reserves if name not in queued)
+    reserves = (claim for claim in spare if not claim_blocker(situation, claim, _RESERVE_CHECKS))
     used: set[str] = set()
     for claim, blocker in blocked:
         if blocker.reason in HAZARD_REASONS and (
