@@ -160,7 +160,8 @@ class SimulatedPool:
 class SimulatedCluster(CachingReader):
     """A reader for the snapshot, with the NodePools and nodes as they are at the simulated time.
 
-    A future node has the labels and the lasting Pods of the existing node that it descends from.
+    A future node has the labels and the lasting Pods of the existing node that it descends from, and the
+    taints of its NodePool. The Node and its Pods are as old as the NodeClaim.
     """
 
     def __init__(self, fleet: Fleet) -> None:
@@ -184,24 +185,34 @@ class SimulatedCluster(CachingReader):
         node = self.simulated_nodes.get(name)
         return None if node is None else self.simulated_pools[node.claim.pool].claims.get(name)
 
-    def _ancestor(self, name: str) -> str | None:
-        """Return the name of the existing Node that a future Node descends from, or None for any other."""
-        node = self.simulated_nodes.get(name)
-        is_future = node is not None and node.generation
-        return self.simulated_nodes[node.origin].claim.node_name if node and is_future else None
-
     def _node(self, name: str) -> Node | None:
-        ancestor = self._ancestor(name)
-        # The forecast assumes that a node that is still starting turns Ready.
-        known = self._fleet.node(ancestor or name) or Node(name)
-        if ancestor is None:
+        life = self.simulated_nodes.get(name)
+        if life is None or not life.generation:
+            # The forecast assumes that a node that is still starting turns Ready.
+            known = self._fleet.node(name) or Node(name)
             return known if known.ready else replace(known, ready=True)
-        labels = {k: v for k, v in known.labels.items() if not k.startswith(names.PREFIX)}
+        known = self._fleet.node(self._ancestor(life)) or Node(name)
         return Node(
-            name, owner_claim=name, labels=labels, ready=True, allocatable=known.allocatable
+            name,
+            owner_claim=name,
+            labels={k: v for k, v in known.labels.items() if not k.startswith(names.PREFIX)},
+            ready=True,
+            taints=self.simulated_pools[life.claim.pool].pool.taints,
+            allocatable=known.allocatable,
+            created=life.claim.created,
+            ready_since=life.claim.created,
         )
 
     def _pods_on(self, node: str) -> tuple[Pod, ...]:
-        ancestor = self._ancestor(node)
-        pods = self._fleet.pods_on(ancestor or node)
-        return pods if ancestor is None else tuple(p for p in pods if not p.runs_to_completion)
+        life = self.simulated_nodes.get(node)
+        if life is None or not life.generation:
+            return self._fleet.pods_on(node)
+        return tuple(
+            replace(pod, node_name=node, created=life.claim.created, started=life.claim.created)
+            for pod in self._fleet.pods_on(self._ancestor(life))
+            if not pod.runs_to_completion
+        )
+
+    def _ancestor(self, life: SimulatedNode) -> str:
+        """Return the name of the existing Node that a future Node descends from."""
+        return self.simulated_nodes[life.origin].claim.node_name

@@ -11,6 +11,7 @@ from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.hazards import HAZARD_REASONS, blocking_hazard
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reason_traits import Delay
 from hooks.rotation.model.reasons import Reason
 
 
@@ -23,6 +24,8 @@ class Delays:
         self._seconds_at_entry: dict[SimulatedNode, Counter[Cause]] = {}
         self._cause: Cause | None = None
         self._cause_since = now
+        self.last_skips: dict[SimulatedNode, StartBlocker] = {}
+        """Why each node was last skipped, unless the node has been selected since."""
 
     def enter(self, node: SimulatedNode, now: datetime) -> None:
         """Start counting for a node, unless the node has been queued before."""
@@ -40,7 +43,10 @@ class Delays:
         self._cause, self._cause_since = cause, now
 
     def why_waited(self, node: SimulatedNode, now: datetime) -> Cause:
-        """Return what has kept the node from being rotated so far: its own Pods, or the longest delay."""
+        """Return what has kept the node from being rotated so far: its own blocker, or the longest delay."""
+        skip = self.last_skips.get(node)
+        if skip is not None and skip.until is None and skip.reason.traits.delay is Delay.OWN:
+            return causes.cause_of_blocker(skip)
         delay, hazards = self._longest(node, now), node.load.hazards_at(now)
         never_forced = blocking_hazard(hazards, self._policy.safety, last_chance=True) is not None
         if hazards and (never_forced or delay.code in HAZARD_REASONS):

@@ -119,10 +119,12 @@ class PoolSimulator:
         search = SimulatedSearch(situation, model.cluster, model.hazards, model.canaries)
         selection, blocker = search.choose(model.queue)
         skipped = self._follow_up(search)
+        model.delays.last_skips.update(skipped)
         if selection.claim is None:
             awaited = awaited_annotation(selection, search.capacity_blocker)
             return cause_of_skips(skipped, now) if model.queue else None, awaited
         node = model.cluster.simulated_nodes[selection.claim.name]
+        model.delays.last_skips.pop(node, None)
         if blocker is not None:
             model.wait_for(blocker)
             # A forceful fallback needs no capacity.

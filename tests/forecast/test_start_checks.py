@@ -10,6 +10,7 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, TypeAlias
 
@@ -17,9 +18,14 @@ import pytest
 
 from forecast.model.simulated_node import Assumptions
 from hooks import names
-from hooks.rotation.checks.start import START_CHECKS
+from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.start import NODE_CHECKS, START_CHECKS, NodeCheck
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.nodes import Taint
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.status import status_of
 from tests.docs.pages import ROOT
+from tests.forecast import dumps
 from tests.forecast.added_checks import MINUTE, ZONES
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, happened, planned, snapshot_of
@@ -112,3 +118,42 @@ def test_a_new_check_of_the_nodepool_appears_in_the_status_of_the_policy(seen: A
     assert {name: each["heldBy"] for name, each in seen.items() if each["heldBy"]} == {
         "pool": ["frozen"]
     }
+
+
+def add_node_check(
+    monkeypatch: pytest.MonkeyPatch, check: Callable[[Candidate], StartBlocker | None]
+) -> None:
+    checks = (*NODE_CHECKS, NodeCheck(check))
+    monkeypatch.setattr("hooks.rotation.selection.search.NODE_CHECKS", checks)
+
+
+def test_a_check_sees_the_age_and_the_taints_of_a_future_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    checked: list[Candidate] = []
+    add_node_check(monkeypatch, checked.append)
+    pool = dumps.pool()
+    pool["spec"]["template"]["spec"]["taints"] = [{"key": "team", "effect": "NoSchedule"}]
+    pod = dumps.pod("web", "a", tolerations=[{"key": "team", "operator": "Exists"}])
+    dumps.planned(dumps.policy(), pool, dumps.node("a", "30h"), pod, flags="--for 20d")
+    _, future = checked
+    born = dumps.NOW + 120 * MINUTE
+    assert (future.node.created, future.node.taints) == (born, (Taint("team", "NoSchedule"),))
+    assert [(each.node_name, each.created, each.started) for each in future.pods] == [
+        (future.node.name, born, born)
+    ]
+
+
+@pytest.mark.parametrize("reason", [Reason.OPTED_OUT, Reason.WORKLOAD_DEGRADED])
+def test_the_plan_names_a_new_check_as_the_cause_even_in_full_windows(
+    monkeypatch: pytest.MonkeyPatch, reason: Reason
+) -> None:
+    blocker = StartBlocker(reason, detail="A team has reserved the node")
+    add_node_check(monkeypatch, lambda each: blocker if each.claim.name == "a" else None)
+    plan = dumps.planned(dumps.policy(), dumps.pool(), *(dumps.node(n, "20h") for n in "abcde"))
+    missed = {each["nodeClaim"]: each for each in plan["missed"]}
+    assert {name: each["reason"] for name, each in missed.items()} == {
+        "a": reason,
+        "e": "WindowsFull",
+    }
+    assert blocker.detail in missed["a"]["message"]
