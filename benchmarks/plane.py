@@ -9,6 +9,7 @@ nothing but itself. Leaves the programs' flags to :mod:`tests.e2e.control_plane`
 from __future__ import annotations
 
 import os
+import signal
 import ssl
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -89,6 +90,15 @@ class BarePlane(ControlPlane):
             yield
 
     @contextmanager
+    def webhook_paused(self) -> Iterator[None]:
+        """Pause the eviction server, whose postponed Events would otherwise slow the direct calls."""
+        os.killpg(self.children[SERVER].pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.killpg(self.children[SERVER].pid, signal.SIGCONT)
+
+    @contextmanager
     def as_administrator(self) -> Iterator[Connection]:
         """Connect as who may do anything, with the client that our servers use."""
         yield from self._connection(ADMIN, self.credentials.token(ADMIN))
@@ -153,10 +163,6 @@ class BarePlane(ControlPlane):
             for sample in family.samples
             if sample.name == f"{REVIEWS}_bucket"
         }
-
-    def processor_seconds(self) -> dict[str, float]:
-        """What each of the programs, with all its processes, has had of the processors so far."""
-        return {name: processor_seconds_of(child) for name, child in self.children.items()}
 
 
 def processor_seconds_of(child: Child) -> float:

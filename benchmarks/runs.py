@@ -1,4 +1,4 @@
-"""Runs a benchmark three times, and compares the median of each figure with its bound."""
+"""Runs a benchmark several times, and compares the median of each figure with its bound."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from statistics import median
 from typing import Final
 
 RUNS: Final = 3
+MOST_RUNS: Final = 5
 BUILDING: Final = 3600
 """The timeout in seconds of a benchmark on a control plane, including the first build of its programs."""
 
@@ -17,12 +18,17 @@ def median_of_runs(measure: Callable[[], Mapping[str, float]]) -> dict[str, floa
 
 
 def require_below(bounds: Mapping[str, float], measure: Callable[[], Mapping[str, float]]) -> None:
-    """Assert that the median of three runs is below its bound for each figure.
+    """Assert that the median of up to five runs is below its bound for each figure.
 
-    If the first two runs are below all bounds, so is the median, and the third run is skipped.
+    The runs end early once each figure has had two more runs on one side of its bound than on the other.
+    That rule favours neither result.
     """
-    runs = [measure(), measure()]
-    if any(run[name] >= bound for run in runs for name, bound in bounds.items()):
+    runs: list[Mapping[str, float]] = []
+
+    def is_decided(name: str) -> bool:
+        return abs(sum(1 if run[name] < bounds[name] else -1 for run in runs)) > 1
+
+    while len(runs) < MOST_RUNS and not all(map(is_decided, bounds)):
         runs.append(measure())
     medians = _medians(runs)
     assert {name: medians[name] for name, bound in bounds.items() if medians[name] >= bound} == {}

@@ -8,14 +8,17 @@ The benchmark posts reviews to the webhook as the API server does, and compares 
 the same API calls made directly, at the same rate. It also measures whole evictions through the API server.
 That rate is half of the highest rate that the direct reads and patches sustain. A latency counts from the
 time at which the call was due. ``--brief`` uses fewer Deployments and two rounds, with the same bounds.
+
+The speed of a virtual machine can change by a factor of two within a minute. The loads therefore take turns
+every few Deployments, and the rate is measured again throughout the run.
 """
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
 from typing import Final
@@ -39,9 +42,13 @@ DEPLOYMENTS: Final = 1000
 ROUNDS: Final = 3
 BRIEF_DEPLOYMENTS: Final = 200
 BRIEF_ROUNDS: Final = 2
-CALLERS: Final = (4, 16)
-"""The numbers of concurrent callers with which the highest rate is measured."""
-SATURATED_SECONDS: Final = 2.0
+TURN: Final = 25
+"""The number of Deployments that get all loads before the next ones do."""
+TURNS_PER_PROBE: Final = 2
+CALLERS: Final = 16
+"""The number of concurrent callers in a probe, which measures the highest rate for one second."""
+PROBES: Final = 5
+"""A rate counts as sustained if the direct calls have reached it in each of so many probes in a row."""
 WARM_UP: Final = 16
 """The number of reviews, and of evictions, that open the connections before anything is measured."""
 BOUNDS: Final = {
@@ -103,27 +110,20 @@ def read_and_patch(connection: Connection, one: Singleton) -> str:
     return str(patched["metadata"]["resourceVersion"])
 
 
-def rate_for(connection: Connection, spare: Sequence[Singleton]) -> float:
-    """Return half of the highest rate at which the direct reads and patch can be made."""
-    calls = [partial(read_and_patch, connection, one) for one in spare]
-    highest = max(highest_rate(calls[:callers], SATURATED_SECONDS) for callers in CALLERS)
-    print(f"The direct calls sustain {highest:.0f} a second, so all loads have {highest / 2:.0f}.")
-    return highest / 2
+def rates(connection: Connection, spare: Sequence[Singleton]) -> Iterator[float]:
+    """Probe again for each value, and yield half of the rate that the direct reads and patch sustain."""
+    probe = partial(highest_rate, [partial(read_and_patch, connection, one) for one in spare], 1.0)
+    reached = [probe() for _ in range(PROBES - 1)]
+    while True:
+        reached.append(probe())
+        yield min(reached[-PROBES:]) / 2
 
 
-def in_rounds(
-    plane: BarePlane,
-    rate: float,
-    call: Callable[[Singleton], str],
-    singletons: Sequence[Singleton],
-    rounds: int,
+def load(
+    call: Callable[[Singleton], str], singletons: Sequence[Singleton], rate: float
 ) -> list[Timed[str]]:
-    """Make the call for each Deployment, ``rounds`` times, with ``rate`` calls a second."""
-    timed: list[Timed[str]] = []
-    for _ in range(rounds):
-        plane.collect_garbage()
-        timed += run([partial(call, one) for one in singletons], rate)
-    return timed
+    """Make the call for each Deployment, with ``rate`` calls a second."""
+    return run([partial(call, one) for one in singletons], rate)
 
 
 def is_ours(one: Singleton, answer: str) -> bool:
@@ -136,95 +136,101 @@ def is_asked(plane: BarePlane, connection: Connection, one: Singleton) -> bool:
     return evict(connection, one, dryRun=["All"]) == EVICTED and plane.reviews()["+Inf"] > 0
 
 
-@dataclass(frozen=True, slots=True)
-class Measured:
-    """One run: the webhook, whole evictions, and the same reads, without and with a patch, alone."""
+@dataclass(slots=True)
+class Arm:
+    """The calls of one kind: those of the first round, which patch, and those that only read."""
 
-    reviews: Sequence[Timed[str]]
-    evictions: Sequence[Timed[str]]
-    reads: Sequence[Timed[str]]
-    patches: Sequence[Timed[str]]
-    spent: Mapping[str, float]
-    """Seconds of the processors that each program had during the evictions."""
+    patching: list[Timed[str]] = field(default_factory=list)
+    reading: list[Timed[str]] = field(default_factory=list)
+
+    @property
+    def all(self) -> list[Timed[str]]:
+        """The calls of all rounds."""
+        return self.patching + self.reading
+
+
+@dataclass(slots=True)
+class Measured:
+    """One run: the direct calls, the reviews, and the whole evictions."""
+
+    direct: Arm = field(default_factory=Arm)
+    reviews: Arm = field(default_factory=Arm)
+    evictions: Arm = field(default_factory=Arm)
+    rates: list[float] = field(default_factory=list)
 
     def figures(self) -> dict[str, float]:
         """Return the figures that have bounds."""
-        first_round = len(self.patches)
-        patching, reading = self.reviews[:first_round], self.reviews[first_round:]
-        reads = Latencies.of(self.reads)
+        of, direct, reviews = Latencies.of, self.direct, self.reviews
         return {
-            "p50 / reads": Latencies.of(self.reviews).p50 / reads.p50,
-            "p99 / direct, reading": Latencies.of(reading).p99 / reads.p99,
-            "p99 / direct, patching": Latencies.of(patching).p99 / Latencies.of(self.patches).p99,
-            "p99 of evictions (ms)": Latencies.of(self.evictions).p99,
+            "p50 / reads": of(reviews.all).p50 / of(direct.reading).p50,
+            "p99 / direct, reading": of(reviews.reading).p99 / of(direct.reading).p99,
+            "p99 / direct, patching": of(reviews.patching).p99 / of(direct.patching).p99,
+            "p99 of evictions (ms)": of(self.evictions.all).p99,
         }
 
     def report(self) -> str:
-        """A table for people."""
-        of_each = ", ".join(
-            f"{name} {1000 * seconds / len(self.evictions):.1f} ms"
-            for name, seconds in self.spent.items()
-        )
-        deployments = len(self.patches)
-        lines = {
-            "reads": self.reads,
-            "reads and patch": self.patches,
-            "webhook": self.reviews,
-            " that also patches": self.reviews[:deployments],
-            " that only reads": self.reviews[deployments:],
-            "whole evictions": self.evictions,
-            " that also patch": self.evictions[:deployments],
-            " that only read": self.evictions[deployments:],
-        }
-        table = [f"{name:20} {Latencies.of(timed)}" for name, timed in lines.items()]
-        return "\n".join([*table, f"CPU time for each eviction: {of_each}"])
+        """Return a table for people."""
+        lines = [f"All loads had {min(self.rates):.0f} to {max(self.rates):.0f} calls a second."]
+        for name, arm in (
+            ("direct", self.direct),
+            ("reviews", self.reviews),
+            ("evictions", self.evictions),
+        ):
+            lines.append(f"{name:9} patching  {Latencies.of(arm.patching)}")
+            lines.append(f"{name:9} reading   {Latencies.of(arm.reading)}")
+        return "\n".join(lines)
+
+
+def denials(
+    call: Callable[[Singleton], str], singletons: Sequence[Singleton], rate: float
+) -> list[Timed[str]]:
+    """Run a load, and fail unless the webhook denies each of its evictions."""
+    timed = load(call, singletons, rate)
+    answers = zip(singletons, (each.answer for each in timed), strict=True)
+    assert not [answer for one, answer in answers if not is_ours(one, answer)]
+    return timed
 
 
 def measure(plane: BarePlane, deployments: int, rounds: int) -> Measured:
-    """Install, fill, and run all four loads; half of the Deployments are for the reviews."""
+    """Install the webhook and run all loads. The reviews and the evictions have separate Deployments."""
     with (
         plane.serving(),
         plane.as_administrator() as admin,
         plane.as_eviction_server() as reader,
         plane.as_api_server() as post,
     ):
-        singletons = iter(create(admin, 2 * deployments + 2 * WARM_UP + max(CALLERS)))
-        evicted, reviewed, first_evicted, first_reviewed, spare = (
-            [*islice(singletons, count)]
-            for count in (deployments, deployments, WARM_UP, WARM_UP, max(CALLERS))
-        )
-        wait_until("the webhook is called", lambda: is_asked(plane, admin, evicted[0]), 30)
+        singletons = iter(create(admin, 2 * deployments + 2 * WARM_UP + CALLERS))
+        spare, measured = [*islice(singletons, CALLERS)], Measured()
+        wait_until("the webhook is called", lambda: is_asked(plane, admin, spare[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        rate = rate_for(reader, spare)
-        load = partial(in_rounds, plane, rate)
-        # The direct calls have just opened their connections. A burst does the same for the other loads.
-        run([partial(ask, post, one) for one in first_reviewed], 2 * rate)
-        run([partial(evict, admin, one) for one in first_evicted], 2 * rate)
-        # The direct reads are as many as the reviews that only read, so that their p99 can be compared.
-        reads = load(partial(read, reader), evicted, rounds - 1)
-        reviews = load(partial(ask, post), reviewed, rounds)
-        start = plane.processor_seconds()
-        evictions = load(partial(evict, admin), evicted, rounds)
-        end = plane.processor_seconds()
-        patches = load(partial(read_and_patch, reader), evicted, 1)
-    spent = {name: end[name] - start[name] for name in end}
-    return Measured(reviews, evictions, reads, patches, spent)
+        asking, evicting, probes = partial(ask, post), partial(evict, admin), rates(reader, spare)
+        # The probes open the connections of the direct calls. A burst does the same for the other loads.
+        rate = next(probes)
+        for call in (asking, evicting):
+            load(call, [*islice(singletons, WARM_UP)], 2 * rate)
+        for turn in range(deployments // TURN):
+            reviewed, evicted = [*islice(singletons, TURN)], [*islice(singletons, TURN)]
+            with plane.webhook_paused():
+                if turn % TURNS_PER_PROBE == 0:
+                    measured.rates.append(rate := next(probes))
+                    plane.collect_garbage()
+                measured.direct.patching += load(partial(read_and_patch, reader), evicted, rate)
+            measured.reviews.patching += denials(asking, reviewed, rate)
+            measured.reviews.reading += denials(asking, reviewed * (rounds - 1), rate)
+            with plane.webhook_paused():
+                measured.direct.reading += load(partial(read, reader), evicted * (rounds - 1), rate)
+            measured.evictions.patching += denials(evicting, evicted, rate)
+            measured.evictions.reading += denials(evicting, evicted * (rounds - 1), rate)
+    return measured
 
 
 def run_once(deployments: int, rounds: int) -> Measured:
-    """One run on a plane of its own; fails for any answer that isn't ours."""
+    """Measure on a new control plane, and print the result."""
     with BarePlane(programs()) as plane:
         measured = measure(plane, deployments, rounds)
         waited = plane.reviews()
     print(measured.report())
     print(f"reviews by the API server's own histogram (seconds): {waited}")
-    for first, answers in ((0, measured.evictions), (deployments, measured.reviews)):
-        asked = [Singleton.numbered(first + turn % deployments) for turn in range(len(answers))]
-        assert not [
-            answer.answer
-            for one, answer in zip(asked, answers, strict=True)
-            if not is_ours(one, answer.answer)
-        ]
     return measured
 
 
