@@ -14,6 +14,8 @@ LABEL org.opencontainers.image.title="noderotation" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /opt/noderotation /opt/noderotation
 ENV PATH=/opt/noderotation/bin:/usr/local/bin:/usr/bin:/bin PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
+# By default, glibc gives each thread its own heap, and each heap keeps the memory of its largest request.
+ENV MALLOC_ARENA_MAX=1
 USER 65532:65532
 EXPOSE 8080 8443
 CMD ["noderotation", "serve"]

@@ -87,6 +87,8 @@ class LargeStage(EmbeddedStage):
         (folder / "token").write_text(TOKEN)
         (folder / "kubeconfig").write_text(_kubeconfig(self.api_server.url))
         environment = {
+            # The Dockerfile sets this too.
+            "MALLOC_ARENA_MAX": "1",
             "CLOCK_FILE": str(self.clock_file),
             "KUBECONFIG": str(folder / "kubeconfig"),
             "NODEROTATION_BIND": f"127.0.0.1:{self.hooks.port}",
