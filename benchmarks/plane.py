@@ -142,7 +142,7 @@ class BarePlane(ControlPlane):
             connection.close()
 
     def collect_garbage(self) -> None:
-        """Make the API server collect its garbage now, so that no collection falls into the next 20 seconds.
+        """Make the API server collect its garbage now, so that no collection falls into the next turn.
 
         One collection delays more than 1 % of the calls of a round. Without this, the p99 of a round would
         show only whether a collection happened to fall into that round.

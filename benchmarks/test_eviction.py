@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
@@ -44,11 +44,10 @@ BRIEF_DEPLOYMENTS: Final = 200
 BRIEF_ROUNDS: Final = 2
 TURN: Final = 25
 """The number of Deployments that get all loads before the next ones do."""
-TURNS_PER_PROBE: Final = 2
 CALLERS: Final = 16
 """The number of concurrent callers in a probe, which measures the highest rate for one second."""
-PROBES: Final = 5
-"""A rate counts as sustained if the direct calls have reached it in each of so many probes in a row."""
+FIRST_PROBES: Final = 5
+"""The number of probes before the first turn. Each turn is followed by one more."""
 WARM_UP: Final = 16
 """The number of reviews, and of evictions, that open the connections before anything is measured."""
 BOUNDS: Final = {
@@ -81,11 +80,16 @@ def evict(connection: Connection, one: Singleton, **options: object) -> str:
     return EVICTED
 
 
-def ask(post: Callable[[bytes], bytes], one: Singleton) -> str:
-    """Ask the webhook itself about the eviction of a Pod, and return what the answer says."""
+def review_of(one: Singleton) -> bytes:
+    """Return the review that the API server sends for the eviction of a Pod."""
     about = {"name": one.pod, "namespace": NAMESPACE}
     asked = review(**about, uid=str(uuid4()), object__metadata=about, object__deleteOptions={})
-    answer = json.loads(post(json.dumps(asked).encode()))["response"]
+    return json.dumps(asked).encode()
+
+
+def ask(post: Callable[[bytes], bytes], reviews: Mapping[str, bytes], one: Singleton) -> str:
+    """Send the Pod's review to the webhook itself, and return what the answer says."""
+    answer = json.loads(post(reviews[one.pod]))["response"]
     return EVICTED if answer["allowed"] else DENIED + str(answer["status"]["message"])
 
 
@@ -111,12 +115,12 @@ def read_and_patch(connection: Connection, one: Singleton) -> str:
 
 
 def rates(connection: Connection, spare: Sequence[Singleton]) -> Iterator[float]:
-    """Probe again for each value, and yield half of the rate that the direct reads and patch sustain."""
+    """Probe again for each value, and yield half of the rate that the direct calls reached in all probes."""
     probe = partial(highest_rate, [partial(read_and_patch, connection, one) for one in spare], 1.0)
-    reached = [probe() for _ in range(PROBES - 1)]
+    reached = [probe() for _ in range(FIRST_PROBES - 1)]
     while True:
         reached.append(probe())
-        yield min(reached[-PROBES:]) / 2
+        yield min(reached) / 2
 
 
 def load(
@@ -199,28 +203,34 @@ def measure(plane: BarePlane, deployments: int, rounds: int) -> Measured:
         plane.as_eviction_server() as reader,
         plane.as_api_server() as post,
     ):
-        singletons = iter(create(admin, 2 * deployments + 2 * WARM_UP + CALLERS))
+        created = create(admin, 2 * deployments + 2 * WARM_UP + CALLERS)
+        # Building a review must not count as the webhook's time.
+        singletons, reviews = iter(created), {one.pod: review_of(one) for one in created}
         spare, measured = [*islice(singletons, CALLERS)], Measured()
         wait_until("the webhook is called", lambda: is_asked(plane, admin, spare[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        asking, evicting, probes = partial(ask, post), partial(evict, admin), rates(reader, spare)
+        asking, evicting = partial(ask, post, reviews), partial(evict, admin)
+        probes = rates(reader, spare)
         # The probes open the connections of the direct calls. A burst does the same for the other loads.
         rate = next(probes)
         for call in (asking, evicting):
             load(call, [*islice(singletons, WARM_UP)], 2 * rate)
-        for turn in range(deployments // TURN):
-            reviewed, evicted = [*islice(singletons, TURN)], [*islice(singletons, TURN)]
+        plane.collect_garbage()
+        for _ in range(deployments // TURN):
+            measured.rates.append(rate)
+            evicted, asked = [*islice(singletons, TURN)], [*islice(singletons, TURN)]
+            # The evictions come first, so that no ratio includes what the server does after its pause.
+            for arm, call, some in (
+                (measured.evictions, evicting, evicted),
+                (measured.reviews, asking, asked),
+            ):
+                arm.patching += denials(call, some, rate)
+                arm.reading += denials(call, some * (rounds - 1), rate)
             with plane.webhook_paused():
-                if turn % TURNS_PER_PROBE == 0:
-                    measured.rates.append(rate := next(probes))
-                    plane.collect_garbage()
-                measured.direct.patching += load(partial(read_and_patch, reader), evicted, rate)
-            measured.reviews.patching += denials(asking, reviewed, rate)
-            measured.reviews.reading += denials(asking, reviewed * (rounds - 1), rate)
-            with plane.webhook_paused():
-                measured.direct.reading += load(partial(read, reader), evicted * (rounds - 1), rate)
-            measured.evictions.patching += denials(evicting, evicted, rate)
-            measured.evictions.reading += denials(evicting, evicted * (rounds - 1), rate)
+                measured.direct.patching += load(partial(read_and_patch, reader), asked, rate)
+                measured.direct.reading += load(partial(read, reader), asked * (rounds - 1), rate)
+                plane.collect_garbage()
+                rate = next(probes)
     return measured
 
 
