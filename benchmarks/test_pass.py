@@ -35,6 +35,7 @@ Json = dict[str, Any]
 
 CLAIMS = 1000
 ROUNDS = 15
+BRIEF_ROUNDS = 7
 PARSE_BOUND = 0.42
 PASS_BOUND = 0.6
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
@@ -139,19 +140,19 @@ def _log_to_memory() -> Iterator[None]:
 
 
 @pytest.mark.parametrize("name", SCENES)
-def test_a_pass_costs_less_than_reading_the_request_with_json(name: str) -> None:
+def test_a_pass_costs_less_than_reading_the_request_with_json(name: str, *, brief: bool) -> None:
     """Prints the medians; fails above the bounds."""
     step, age_threshold, members = SCENES[name]
     made = scene(step, age_threshold)
     assert sorted(json.loads(made.pass_over(made.request))) == [*members, "resyncAfterSeconds"]
     exchanges.cache_clear()
     lines.cache_clear()
-    ratios = median_of_runs(lambda: measure(name, made))
+    ratios = median_of_runs(lambda: measure(name, made, BRIEF_ROUNDS if brief else ROUNDS))
     assert ratios["parse / json.loads"] <= PARSE_BOUND
     assert ratios["sync / json.loads"] <= PASS_BOUND
 
 
-def measure(name: str, made: Scene) -> dict[str, float]:
+def measure(name: str, made: Scene, count: int) -> dict[str, float]:
     """Measure once."""
     rounds = [
         (
@@ -159,7 +160,7 @@ def measure(name: str, made: Scene) -> dict[str, float]:
             milliseconds(parse_sync, made.request),
             milliseconds(made.pass_over, made.request),
         )
-        for _ in range(ROUNDS)
+        for _ in range(count)
     ]
     parse = median(parse / loads for loads, parse, _ in rounds)
     whole = median(whole / loads for loads, _, whole in rounds)
