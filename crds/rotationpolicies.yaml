@@ -226,16 +226,17 @@ spec:
                 ageThreshold:
                   description: >-
                     How old a node must be before it is due for rotation. A node that is due is rotated in a
-                    maintenance window. With the default, auto, noderotation computes this age from the
-                    node's expireAfter, the maintenance windows and minRotationChances. To set the age
-                    yourself, write a duration such as 240h.
+                    maintenance window. With calendar, a node is due when only minRotationChances usable
+                    windows are left before it expires. The default, auto, reserves the longest gap between
+                    windows for each chance, and so rotates nodes earlier. To set the age yourself, write a
+                    duration such as 240h.
                   type: string
                   maxLength: 64
-                  pattern: ^(auto|[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+))$
+                  pattern: ^(auto|calendar|[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+))$
                   default: auto
                   x-kubernetes-validations:
-                    - rule: self == 'auto' || duration(self) >= duration('1us')
-                      message: ageThreshold must be auto or a duration greater than zero, such as 240h
+                    - rule: self == 'calendar' || self == 'auto' || duration(self) >= duration('1us')
+                      message: ageThreshold must be auto, calendar or a duration greater than zero, such as 240h
                 minRotationChances:
                   description: >-
                     The minimum number of maintenance windows in which noderotation can try to rotate a node
@@ -760,7 +761,7 @@ spec:
                         description: >-
                           How old a node of this NodePool must be before it is due for rotation, for example
                           142h43m0s. If spec.ageThreshold is auto, this is the age that noderotation
-                          computed.
+                          computed. If it is calendar, this is the youngest age at which a node is rotated.
                         type: string
                         maxLength: 64
                       capacity:

@@ -8,6 +8,7 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: api
+  ageThreshold: calendar
   minRotationChances: 2
   maintenanceWindows:
     - timezone: Asia/Tokyo

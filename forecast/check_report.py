@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from forecast.inputs import Inputs, Note
+from forecast.node_life import NodeLife, node_life_of
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -23,7 +24,8 @@ from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.findings import findings, policy_findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
-from hooks.rotation.policy.schedule import Schedule, compute_schedule
+from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
@@ -51,9 +53,12 @@ class PoolSchedule:
     expire_after_valid: bool
     """Whether the NodePool's ``expireAfter`` could be parsed."""
     windows: tuple[Window, ...]
+    last_windows: int
+    """Under ``ageThreshold: calendar``, how many windows a node has left when it is due. Otherwise 0."""
     computed_at: datetime
     lacks_room: bool
     """Whether a rotation needs a new node first, and the NodePool's ``spec.limits`` do not allow one."""
+    life: NodeLife | None
 
 
 @dataclass(slots=True)
@@ -154,14 +159,25 @@ def _report_governed_pool(
     result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
 ) -> None:
     """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
-    schedule = compute_schedule(policy, pool, now)
+    timetable = Timetable(policy, pool, now)
+    schedule = timetable.schedule
     readable = not isinstance(pool.expire_after, Malformed)
     lacks_room = is_at_limit(pool) and not policy.may_forgo_successor
     result.figures.append(
-        PoolSchedule(pool.name, policy.name, schedule, readable, policy.windows, now, lacks_room)
+        PoolSchedule(
+            pool.name,
+            policy.name,
+            schedule,
+            readable,
+            policy.windows,
+            policy.chances if policy.by_calendar else 0,
+            now,
+            lacks_room,
+            node_life_of(timetable, claims, now),
+        )
     )
     pool_findings = [
-        *findings(policy, pool, claims, schedule, now),
+        *findings(timetable, claims, now),
         *unrotatable_findings(policy, pool),
     ]
     if not any(finding.severity == "fatal" for finding in pool_findings):

@@ -122,6 +122,11 @@ def build_report(
     if omitted_count:
         text = "The plan omits NodeClaims that are already being removed outside a rotation"
         notes.append(Note(f"{text} ({omitted_count} in total)."))
+    notes += (
+        Note(f"NodePool {each.pool} has ageThreshold: auto. {change.sentences}", each.pool)
+        for each in check_result.figures
+        if each.life and (change := each.life.by_calendar)
+    )
     notes += _assumption_notes(cluster.fleet, forecast, alone)
     if untested:
         text = (

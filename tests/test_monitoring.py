@@ -121,6 +121,7 @@ def test_how_grave_each_alert_is() -> None:
         "NodeRotationHalted": {"severity": "critical"},
         "NodeRotationDriftLoop": {"severity": "warning"},
         "NodeRotationLastChance": {"severity": "warning"},
+        "NodeRotationLastWindowMissed": {"severity": "warning"},
         "NodeRotationHealthUnknown": {"severity": "warning"},
         "NodeRotationFailed": {"severity": "warning"},
         "NodeRotationExpired": {"severity": "critical"},

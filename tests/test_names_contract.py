@@ -46,6 +46,7 @@ RECORDED = {
 }
 VALUES = {
     "outcome": {SUCCESS, FAILURE, EXPIRED, *Outcome},
+    "last": {"true", "false"},
     "phase": {SURGE_WAIT, DRAIN},
     "reason": {*Reason},
     "hook": {names.SYNC_NODEPOOL},

@@ -30,7 +30,7 @@ SPEC: Final = schema()["properties"]["spec"]
 TEXTS: Final = (
     *("7m", "11m", "13m", "0s", "3%", "4%", "01:00", "02:00", "03:00"),
     *(f"2027-01-0{day}T00:00:00Z" for day in (1, 2, 3)),
-    *("Asia/Tokyo", "Europe/Berlin"),
+    *("Asia/Tokyo", "Europe/Berlin", "calendar"),
 )
 """The strings that are tried. For a field with a new format, add two strings of that format."""
 BASE_VALUES: Final = {
@@ -40,7 +40,7 @@ BASE_VALUES: Final = {
     "strategy": "Surge",
 }
 """The base policy has the first value of each field, except where that is invalid or turns a field off."""
-METADATA: Final = {"name", "uid", "generation"}
+METADATA: Final = {"name", "uid", "generation", "created"}
 """The attributes of a Policy that do not come from its spec."""
 OF_A_SELECTOR: Final = re.compile(r"\.(matchLabels|matchExpressions\[\]\.(key|operator|values))$")
 """The standard fields of a Kubernetes label selector, which the docs do not repeat."""

@@ -7,6 +7,7 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: shop
+  ageThreshold: calendar
   maintenanceWindows:
     - timezone: Europe/Berlin
       days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]
@@ -21,6 +22,7 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: search
+  ageThreshold: calendar
   maintenanceWindows:
     - timezone: America/New_York
       days: [Tue, Thu, Sat]

@@ -1,5 +1,5 @@
-# This policy cannot work, on purpose. It is ../policy.yaml with only one window a week. Each node needs
-# two windows plus the time for a rotation, which is more than its lifetime of 14 days.
+# This policy cannot work, on purpose. It has one window a week and the default ageThreshold, auto. That
+# reserves two weeks plus the time for a rotation, which is more than a node's lifetime of 14 days.
 # `noderotation check` reports the problem and suggests what to change.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy

@@ -16,12 +16,11 @@ from forecast.model.simulated_node import Attempt, SimulatedNode
 from hooks.rotation.checks.closing import can_add_nodes
 from hooks.rotation.checks.hazards import find_hazards
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
-from hooks.rotation.policy.capacity import NEVER
 from hooks.rotation.state.closed_nodes import closed_since
 
 

@@ -13,7 +13,7 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.workload_checks import usual_surge_time
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
@@ -21,7 +21,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import CachingReader
-from hooks.rotation.policy.capacity import NEVER
 
 
 def without_rotations(pool: Pool) -> Pool:

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.chances import time_outside_exclusions
+from hooks.rotation.policy.calendar import merge_exclusions, time_outside
 from hooks.rotation.policy.schedule import expected_pre_pull_time
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 
@@ -28,6 +28,10 @@ class WindowDemand:
     started: int
     early: int = 0
     """The number of the started rotations whose node is not due yet (``rotateAhead``)."""
+    excluded: bool = False
+    """Whether an exclusion covers the rest of the window, or a part of it."""
+    frozen: bool = False
+    """Whether the NodePool's freeze covers a part of the window that no exclusion covers."""
 
 
 def demand_per_window(
@@ -48,15 +52,15 @@ def demand_per_window(
         max(surge, drain_and_cooldown) if policy.recreate else surge + drain_and_cooldown,
         timedelta(seconds=1),
     )
+    exclusions = merge_exclusions(policy.exclusions)
     freeze_end = pool.freeze if isinstance(pool.freeze, datetime) else now
     # Each result covers one occurrence of a window, from opening to closing. If the maintenance windows
     # never close, each day counts as one occurrence.
     for window in split_long_occurrences(occurrences(policy.windows, now, until)):
         start, end = max(window.start, now), min(window.end, until)
         if start < end:
-            usable = time_outside_exclusions(
-                policy.exclusions, min(max(start, freeze_end), window.end), window.end
-            )
+            allowed = time_outside(exclusions, start, window.end)
+            usable = time_outside(exclusions, min(max(start, freeze_end), window.end), window.end)
             yield WindowDemand(
                 window.start,
                 window.end,
@@ -65,4 +69,6 @@ def demand_per_window(
                 # The successful rotations that the simulation starts in this window.
                 started=bisect_left(starts, end) - bisect_left(starts, start),
                 early=bisect_left(early, end) - bisect_left(early, start),
+                excluded=allowed < window.end - start,
+                frozen=usable < allowed,
             )

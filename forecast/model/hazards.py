@@ -17,11 +17,10 @@ from forecast.model.closing import ClosingPredictor
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
 from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, find_hazards
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.capacity import NEVER
 from hooks.rotation.policy.last_chance import Queued, last_chances
 
 _LONGEST_PROTECTION: Final = range(1100 * 24 * 60 * 60)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -13,7 +12,9 @@ from forecast.model.nodes import successor_of
 from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.start import pool_blocker
-from hooks.rotation.policy.due import due_at, is_due, is_due_only_to_drift, is_requested
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.policy.due import is_due, is_due_without_drift, is_requested
+from hooks.rotation.policy.timetable import backoff_end
 
 _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
 """The longest simulated wait before a node's due time is computed again.
@@ -56,10 +57,9 @@ class NodeLives:
         model = self._model
         if node.turn is not None or node in model.state.in_progress:
             return
-        now, policy, pool, claim = model.now, model.policy, model.pool, node.claim
-        schedule = model.schedule()
-        if is_due(policy, pool, claim, schedule, now):
-            drifted = is_due_only_to_drift(policy, pool, claim, schedule, now)
+        now, pool, claim, timetable = model.now, model.pool, node.claim, model.timetable()
+        if is_due(timetable, claim, now):
+            drifted = not is_due_without_drift(timetable, claim, now)
             node.due = now if node.trigger == "Ahead" else node.due or now
             node.trigger = (
                 "Drifted" if drifted else "Requested" if is_requested(pool, claim) else "Due"
@@ -67,13 +67,14 @@ class NodeLives:
             if node.skip_cause is None:
                 self.enqueue(node)
                 model.schedule_sync(now)
+            if timetable.retry_at(claim) < (rested := backoff_end(model.policy, claim)) > now:
+                # The node regains its place in the queue when its whole back-off is over.
+                model.events.schedule_at(rested, partial(self.enqueue_when_due, node))
             if not drifted:
                 return
             # A node that is due only because Karpenter marked it as drifted waits at the back of the queue.
             # Run this method again once the node is old enough to be due anyway, to move the node forward.
-            claim = replace(claim, drifted=False)
-        due_time = due_at(policy, pool, claim, schedule, now)
-        if due_time is not None:
+        if (due_time := timetable.due_at(claim, now)) < NEVER:
             model.events.schedule_at(
                 min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
                 partial(self.enqueue_when_due, node),

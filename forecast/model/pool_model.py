@@ -23,7 +23,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
-from hooks.rotation.policy.schedule import Schedule, compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 
 
 class World(NamedTuple):
@@ -62,7 +62,7 @@ class PoolModel:
         self.ahead = (
             AheadPredictor(self.state, quick=assumed.quick) if policy.rotate_ahead else None
         )
-        self._schedules: dict[date, Schedule] = {}
+        self._timetables: dict[date, Timetable] = {}
         self.queue, self.delays = RotationQueue(), Delays(policy, obs.now)
         self.sync_times: set[datetime] = set()
         self.awaits_change = False
@@ -73,13 +73,13 @@ class PoolModel:
         """The simulated time."""
         return self.events.now
 
-    def schedule(self) -> Schedule:
-        """Return the NodePool's rotation timing, such as the age at which nodes become due for rotation."""
+    def timetable(self) -> Timetable:
+        """Return the NodePool's timetable at the simulated time."""
         now = self.now
         # The result changes only with the date, so it is cached by date.
-        if now.date() not in self._schedules:
-            self._schedules[now.date()] = compute_schedule(self.policy, self.pool, now)
-        return self._schedules[now.date()]
+        if now.date() not in self._timetables:
+            self._timetables[now.date()] = Timetable(self.policy, self.pool, now)
+        return self._timetables[now.date()]
 
     def situation(self, lane: Lane | None = None) -> Situation:
         """Return the input for the start checks in a lane or, for None, without any rotation in progress."""
@@ -88,13 +88,13 @@ class PoolModel:
             situation = Situation(obs, self.policy)
         else:
             situation = self.state.situation(lane.number)
-        situation.schedule = self.schedule()
+        situation.timetable = self.timetable()
         situation.ahead = NOTHING_AHEAD if self.ahead is None else self.ahead.plan
         return situation
 
     def mark_if_early(self, node: SimulatedNode, start: datetime) -> bool:
         """Return whether a rotation that starts at ``start`` is an early one, and if so record that."""
-        early = is_ahead(self.policy, self.pool, node.claim, self.schedule(), start)
+        early = is_ahead(self.timetable(), node.claim, start)
         if early:
             node.trigger, node.due = "Ahead", node.due or start
         return early

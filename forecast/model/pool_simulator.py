@@ -21,11 +21,11 @@ from forecast.model.verification import Evidence
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.policy.capacity import NEVER
 from hooks.rotation.policy.due import fallback_after, next_schedule_boundary
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.selection.search import awaited_annotation
@@ -89,8 +89,11 @@ class PoolSimulator:
         if blocker := pool_blocker(model.situation(lane)):
             model.wait_for(blocker)
             return bool(model.queue)
-        due = model.ahead.due_nodes(model.schedule(), now)
-        model.schedule_sync(model.ahead.plan.next_change(now))
+        urgency = model.ahead.plan.urgency
+        due = model.ahead.due_nodes(model.timetable(), now)
+        if model.ahead.plan.urgency != urgency:
+            model.queue.sort(model.situation())
+        model.schedule_sync(model.ahead.next_change(now))
         queued = {node for node in model.queue if node.trigger == "Ahead"}
         for node in queued.difference(due):
             model.queue.leave(node)

@@ -21,9 +21,10 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker, load_key
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
@@ -106,7 +107,7 @@ def pool_status_of(
         for active in active_rotations_of(obs)
     ]
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
-    eligible: set[str] = set()
+    eligible, waiting = set[str](), list[tuple[Claim, StartBlocker]]()
     safety, ahead, next_due = SafetyStatus(), NOTHING_AHEAD, None
     if governed is not None:
         opted_out = {
@@ -114,8 +115,15 @@ def pool_status_of(
             for n in nodes
             if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
         }
-        situation = Situation(lane, governed.policy, opted_out=opted_out)
-        due, _, next_due = rotation_queue(situation)
+        loads = {
+            load_key(n.claim.uid): NodeCheckResult(
+                workloads=n.load.workloads, slow_drain=bool(n.load.held)
+            )
+            for n in nodes
+            if not n.generation
+        }
+        situation = Situation(replace(lane, examined=loads), governed.policy, opted_out=opted_out)
+        due, _, next_due, waiting = rotation_queue(situation)
         ahead = situation.ahead
         eligible = {claim.name for claim in due} - {
             rotation.rotation.claim.name for rotation in rotations
@@ -143,6 +151,11 @@ def pool_status_of(
         + causes.with_period(claim.pre_pull.detail)
         for claim in obs.claims
         if claim.pre_pull is not None and claim.state is ClaimState.FAILED
+    ]
+    blocker_messages += [
+        causes.with_period(text)
+        for claim, why in waiting
+        if why.detail and (text := f"NodeClaim {claim.name}: {why.detail}") != decision.detail
     ]
     limits = [(r.phase, add_clamped(now, r.bound - r.elapsed)) for r in rotations if r.bound]
     timers = Timers(

@@ -39,6 +39,11 @@ class RotationQueue:
             del self._nodes[bisect_left(self._nodes, self._keys[node], key=self._keys.__getitem__)]
             del self._keys[node]
 
+    def sort(self, situation: Situation) -> None:
+        """Update the place of every node."""
+        self._keys = {node: queue_key(situation, node.claim) for node in self._nodes}
+        self._nodes.sort(key=self._keys.__getitem__)
+
     def demote_first(self, situation: Situation) -> None:
         """Move back the nodes at the front that have lost their priority, such as for being too late."""
         while (

@@ -28,7 +28,7 @@ from forecast.model.simulation import InitialPoolState, simulate
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import findings
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 
 Results: TypeAlias = Mapping[str, list[SimulatedNode]]
 """The simulated nodes of each NodePool, by NodePool name."""
@@ -154,7 +154,7 @@ def _adds_finding(state: InitialPoolState, policy: Policy, change: PolicyChange)
     """Return whether ``check`` would report a new problem, which may lie beyond the end of the forecast."""
     pool, now = state.obs.pool, state.obs.now
     old, new = (
-        {finding.code for finding in findings(p, pool, (), compute_schedule(p, pool, now), now)}
+        {finding.code for finding in findings(Timetable(p, pool, now), (), now)}
         for p in (policy, change.policy)
     )
     return not new <= old

@@ -24,7 +24,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
@@ -117,7 +117,7 @@ def _explain_missing_policy(governance: Governance) -> str:
 
 def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
     """Yield a message for each configuration problem that keeps the NodePool's nodes from being rotated."""
-    for finding in findings(policy, pool, (), compute_schedule(policy, pool, now), now):
+    for finding in findings(Timetable(policy, pool, now), (), now):
         if finding.severity == "fatal" or finding.code == Code.NO_HEADROOM:
             yield finding.message
     yield from (

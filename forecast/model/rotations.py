@@ -13,11 +13,11 @@ from forecast.model.lives import NodeLives
 from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.model.durations import NEVER, ZERO
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move
-from hooks.rotation.policy.capacity import NEVER
-from hooks.rotation.policy.due import due_at, is_requested
+from hooks.rotation.policy.due import is_requested
 
 
 class Rotations:
@@ -93,11 +93,8 @@ class Rotations:
         if model.ahead is not None:
             model.ahead.record_start(node, attempt.start)
         if node.trigger == "Ahead":
-            claim = replace(node.claim, drifted=False)
-            due = due_at(model.policy, model.pool, claim, model.schedule(), attempt.start)
-            node.given_up = (
-                min(filter(None, (due, node.deadline)), default=attempt.start) - attempt.start
-            )
+            due = min(model.timetable().due_at(node.claim, attempt.start), node.deadline or NEVER)
+            node.given_up = due - attempt.start if due < NEVER else ZERO
         if attempt.deleted is not None or attempt.end == node.deadline:
             self._lives.add_successor(node)
         if attempt.end is not None:

@@ -87,8 +87,8 @@ def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime) -> Needs
     )
     current = resolve_governance(fleet.policies, pool.labels).policy
     base = _base_policy(current, request, now, recreate=recreate)
-    if not suits(base, pool, now):
-        base = replace(base, age_threshold=None)
+    if base.is_auto or not suits(base, pool, now):
+        base = replace(base, age_threshold=None, by_calendar=True)
     changed = replace(pool, limits={**pool.limits, **_raised_limits(fleet, obs, recreate=recreate)})
     if not _best_chances(base, pool, now):
         changed = replace(changed, expire_after=_sufficient_lifetime(base, pool, now))
@@ -98,17 +98,21 @@ def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime) -> Needs
 
 
 def suits(policy: Policy, pool: Pool, now: datetime) -> bool:
-    """Return whether the policy has no fatal finding, and rotates no node in the window that created it."""
+    """Return whether the policy has no fatal finding, and gives each node its windows after its first."""
     schedule = compute_schedule(policy, pool, now)
     age = schedule.age_threshold
-    too_young = age is not None and age < min(schedule.shortest, schedule.period)
+    too_young = age is not None and (
+        schedule.windows_in_life < policy.chances
+        if policy.by_calendar
+        else age < min(schedule.shortest, schedule.period)
+    )
     return not too_young and not fatal_findings(policy, pool, schedule)
 
 
 def rotates_too_often(policy: Policy, pool: Pool, now: datetime) -> bool:
-    """Return whether nodes would be due before the next maintenance window after their creation."""
+    """Return whether ``ageThreshold: calendar`` makes nodes due in the first window after their creation."""
     schedule = compute_schedule(policy, pool, now)
-    return schedule.age_threshold is not None and schedule.age_threshold < schedule.period
+    return schedule.expire_after is not None and schedule.windows_in_life <= policy.chances
 
 
 def _best_chances(base: Policy, pool: Pool, now: datetime) -> int:

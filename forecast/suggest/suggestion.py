@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from forecast.check_report import Row, build_check_report
+from forecast.check_report import PoolSchedule, Row, build_check_report
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
+from forecast.node_life import WORTHWHILE_SAVING
 from forecast.snapshot import Snapshot
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
 from forecast.suggest.needs import Needs, Request, needs_of
@@ -45,6 +46,8 @@ class Suggestion:
     spans: Mapping[str, timedelta]
     """How far the forecast looks ahead, by NodePool name."""
     notes: Sequence[str]
+    savings: Mapping[str, str]
+    """The advice for each NodePool whose nodes expire just before one more window, by NodePool name."""
 
     @property
     def span(self) -> timedelta:
@@ -87,13 +90,14 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         cluster.inputs, policies=(*others, *tuned.values()), pools=tuple(pools), policy_warnings=()
     )
     drafts = [replace(draft, policy=tuned[draft.policy.name]) for draft in drafts]
+    checked = build_check_report(inputs, now)
     return Suggestion(
         now,
         request,
         drafts,
         pool_changes(needs, pools),
         find_problems(needs, expected, tuner.forecast(tuned)),
-        build_check_report(inputs, now).rows,
+        checked.rows,
         slow,
         {state.obs.pool.name: run.span for run in runs for state in run.states},
         [
@@ -101,6 +105,7 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
             *_pool_notes([each for each in needs if each.chances], request),
             *(note.text for note in cluster.inputs.notes if note.topic != "ignored objects"),
         ],
+        _savings(checked.figures),
     )
 
 
@@ -136,7 +141,7 @@ def _policy_notes(
 
 def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
     topics = {
-        "Nodes of {} never expire, so they are not rotated unless you set ageThreshold.": [
+        "Nodes of {} never expire, so they are not rotated unless ageThreshold is a duration.": [
             e for e in needs if e.pool.expire_after is None and e.base.age_threshold is None
         ],
         "The spec.limits of {} allow no extra node. To avoid Recreate, raise them and run this again.": [
@@ -157,6 +162,19 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
     for text, affected in topics.items():
         if affected:
             yield text.format(_listed({each.pool.name for each in affected}))
+
+
+def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
+    changes = {
+        e.pool: change
+        for e in pools
+        if e.life and e.last_windows and (change := e.life.longer_life)
+    }
+    return {
+        pool: f"To replace {change.saving:.0%} fewer nodes of {pool}, {change.description}."
+        for pool, change in changes.items()
+        if change.saving >= WORTHWHILE_SAVING
+    }
 
 
 def _listed(names: set[str]) -> str:

@@ -23,7 +23,7 @@ from hooks.rotation.model.records import Move
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.ahead import is_ahead
 from hooks.rotation.policy.due import is_requested
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import open_occurrence
 
 MAX_WORKLOADS: Final = 30
@@ -116,8 +116,7 @@ def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datet
         return "Requested"
     if policy is None:
         return ""
-    schedule = compute_schedule(policy, pool, started)
-    return "Ahead" if is_ahead(policy, pool, claim, schedule, started) else "Age"
+    return "Ahead" if is_ahead(Timetable(policy, pool, started), claim, started) else "Age"
 
 
 def merge_attempts(known: Iterable[Attempt], newer: Iterable[Attempt]) -> tuple[Attempt, ...]:

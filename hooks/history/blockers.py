@@ -19,7 +19,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import Delay
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import is_due
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import open_occurrence
 
 MAX_MESSAGE: Final = 300
@@ -65,9 +65,7 @@ class Blockers:
 
         def was_due(at: datetime) -> bool:
             # Without a valid policy, nothing says when a node is due.
-            return policy is None or is_due(
-                policy, obs.pool, claim, compute_schedule(policy, obs.pool, at), at
-            )
+            return policy is None or is_due(Timetable(policy, obs.pool, at), claim, at)
 
         own, pool = self._nodes.get(claim.uid), self._pool
         if pool is not None and not was_due(pool[0]):

@@ -13,7 +13,8 @@ The schema is in :mod:`hooks.protocol.policy_shapes`, the error messages are in
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from datetime import timedelta
+from dataclasses import replace
+from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Annotated, Any, Final, NotRequired
 
@@ -29,7 +30,7 @@ from hooks.protocol.manifest_errors import (
     metadata_findings,
     validation_findings,
 )
-from hooks.protocol.policy_formats import AUTO
+from hooks.protocol.policy_formats import AGE_KEYWORDS, CALENDAR
 from hooks.protocol.policy_shapes import (
     ExclusionPeriod,
     JobsSpec,
@@ -41,7 +42,7 @@ from hooks.protocol.policy_shapes import (
 )
 from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
-from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Jobs, Policy, Safety, Window
 from hooks.rotation.model.selectors import Requirement, Selector
@@ -72,6 +73,7 @@ class PolicyMeta(TypedDict):
     name: Name
     uid: NotRequired[str | None]
     generation: NotRequired[Annotated[int, Field(strict=True)] | None]
+    creationTimestamp: NotRequired[Any]
 
 
 class PolicyShape(TypedDict):
@@ -104,7 +106,8 @@ def parse_policy(value: Mapping[str, Any]) -> Policy | InvalidPolicy:
     )
     findings += [finding for _, finding in spec_problems]
     if not findings:
-        return policy
+        created = parse_timestamp(str(metadata.get("creationTimestamp")))
+        return replace(policy, created=created) if isinstance(created, datetime) else policy
     return InvalidPolicy(
         name=policy.name,
         problems=(*findings, *fatal_findings_of_policy(policy)),
@@ -171,7 +174,10 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         windows=tuple(_window(window) for window in spec.maintenance_windows),
         uid=uid,
         generation=generation,
-        age_threshold=None if spec.age_threshold == AUTO else parse_duration(spec.age_threshold),
+        age_threshold=None
+        if spec.age_threshold in AGE_KEYWORDS
+        else parse_duration(spec.age_threshold),
+        by_calendar=spec.age_threshold == CALENDAR,
         chances=spec.min_rotation_chances,
         exclusions=tuple(_exclusion(part) for part in spec.exclusions or ()),
         suspend=spec.suspend,

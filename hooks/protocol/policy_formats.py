@@ -17,12 +17,13 @@ from pydantic_core import PydanticCustomError
 from hooks.rotation.model.durations import ZERO, parse_duration, parse_timestamp
 from hooks.rotation.policy.zones import is_known_zone
 
-AUTO: Final = "auto"
+CALENDAR: Final = "calendar"
+AGE_KEYWORDS: Final = ("auto", CALENDAR)
 _GO_DURATION: Final = (
     "[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|\u00b5s|\u03bcs|ms|s|m|h))+)"
 )
 DURATION: Final = f"^{_GO_DURATION}$"
-AGE_THRESHOLD: Final = f"^({AUTO}|{_GO_DURATION})$"
+AGE_THRESHOLD: Final = f"^({'|'.join(AGE_KEYWORDS)}|{_GO_DURATION})$"
 WINDOW_START: Final = "^([01][0-9]|2[0-3]):[0-5][0-9]$"
 WINDOW_END: Final = "^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$"
 TIME_ZONE: Final = "^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+)*$"
@@ -81,13 +82,13 @@ def _pattern_validator(pattern: str, max_length: int, kind: str, message: str) -
 def _duration_validator(minimum: timedelta, message: str) -> Callable[[str], str]:
     """Return a validator that requires a duration string to be at least ``minimum``.
 
-    A shorter duration raises an error with the text ``message``. The keyword ``auto`` is accepted too.
+    A shorter duration raises an error with the text ``message``. The ``AGE_KEYWORDS`` are accepted too.
     Like the CRD, the validator also rejects a duration beyond Go's limit of about 292 years.
     """
 
     def check(text: str) -> str:
         try:
-            long_enough = text == AUTO or parse_duration(text) >= minimum
+            long_enough = text in AGE_KEYWORDS or parse_duration(text) >= minimum
         except ValueError:
             raise _validation_error("size", "must be shorter than 292 years") from None
         if not long_enough:
@@ -139,11 +140,13 @@ NonNegativeDuration = Annotated[
 
 AgeThreshold = Annotated[
     str,
-    _pattern_validator(AGE_THRESHOLD, 64, "age", 'must be "auto" or a duration such as 240h'),
+    _pattern_validator(
+        AGE_THRESHOLD, 64, "age", 'must be "auto", "calendar" or a duration such as 240h'
+    ),
     AfterValidator(_duration_validator(timedelta.min, "must be a duration")),
     _string_schema(AGE_THRESHOLD, 64),
 ]
-"""The value of ``spec.ageThreshold``: ``auto`` or a Go duration.
+"""The value of ``spec.ageThreshold``: ``auto``, ``calendar`` or a Go duration.
 
 The CRD rejects a zero or negative duration. This type accepts one, and a later check reports it.
 """

@@ -172,7 +172,9 @@ def duration_or_keyword_hint(value: object, word: str) -> str:
 
 
 def age_threshold_hint(value: object) -> str:
-    """Suggest ``auto`` or a Go duration for an invalid ``ageThreshold``, or return "" if neither fits."""
+    """Suggest a keyword or a Go duration for an invalid ``ageThreshold``, or return "" if neither fits."""
+    if _normalize(value).startswith("cal"):
+        return "write calendar"
     return duration_or_keyword_hint(value, "auto")
 
 

@@ -27,6 +27,7 @@ from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
+from hooks.rotation.reports.missed_windows import report_missed_windows
 from hooks.rotation.reports.pool_warnings import pool_warning_events
 from hooks.rotation.reports.request_completed import with_request_completed_event
 from hooks.rotation.state.annotations import (
@@ -380,7 +381,7 @@ def _merge_annotations(decision: Decision, upkeep: Upkeep) -> dict[str, str | No
 
 
 def _upkeep(view: View, decision: Decision) -> Upkeep:
-    """Return the work that concerns all lanes: verifying finished rotations, halts and drift loops."""
+    """Return the work that concerns all lanes: verifications, halts, drift loops and missed windows."""
     if view.pool.deleting:
         return Upkeep()
     review = review_rotations(view, decision)
@@ -389,6 +390,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
         + update_halt(view, review)
         + review_drift_probe(view)
         + record_registration(view.obs)
+        + report_missed_windows(view)
     )
 
 

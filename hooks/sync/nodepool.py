@@ -77,7 +77,10 @@ class ExaminedCache:
         """
         with self._lock:
             self._entries |= {
-                uid: (min(now + MEMORY, result.recheck_at or now + MEMORY), result)
+                uid: (
+                    result.keep_until or min(now + MEMORY, result.recheck_at or now + MEMORY),
+                    result,
+                )
                 for uid, result in examined.items()
             }
 

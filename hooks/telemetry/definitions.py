@@ -144,6 +144,12 @@ FAILED_VERIFICATIONS: Final = Metric(
     ("nodepool",),
     "Number of rotations whose workloads did not recover, or whose successor node turned NotReady.",
 )
+WINDOWS_MISSED: Final = Metric(
+    "noderotation_windows_missed_total",
+    "counter",
+    ("nodepool", "last"),
+    "Number of times that a maintenance window closed while a due node had not been rotated.",
+)
 LAST_CHANCE_DRAINS: Final = Metric(
     "noderotation_last_chance_total",
     "counter",
@@ -241,6 +247,7 @@ HOOK_SERVER_METRICS: Final = (
     FALLBACKS,
     FAILED_VERIFICATIONS,
     LAST_CHANCE_DRAINS,
+    WINDOWS_MISSED,
     PRE_PULLS,
     DURATION,
     HOOK_DURATION,

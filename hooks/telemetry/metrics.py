@@ -28,6 +28,7 @@ from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
+from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from hooks.telemetry import definitions
 from hooks.telemetry.families import Distribution, Labels, counter_of, gauge_of, histogram_of
 from hooks.telemetry.gauges import gauge_values_of, halt_labels_of
@@ -63,6 +64,8 @@ class _PoolMetrics:
     fallbacks: int = 0
     failed_verifications: int = 0
     last_chances: int = 0
+    missed_windows: Counter[bool] = field(default_factory=Counter)
+    """The number of missed windows, by whether the window was the node's last one."""
     pre_pulls: Counter[str] = field(default_factory=Counter)
     last_chance_uids: deque[str] = field(
         default_factory=lambda: deque(maxlen=_REMEMBERED_LAST_CHANCES)
@@ -72,7 +75,9 @@ class _PoolMetrics:
     )
 
     def add(self, event: EmitEvent) -> None:
-        if event.outcome == FALLBACK:
+        if event.reason == names.WINDOW_MISSED:
+            self.missed_windows[event.outcome == LAST_WINDOW] += 1
+        elif event.outcome == FALLBACK:
             self.fallbacks += 1
         elif event.outcome:
             self.completed[event.outcome] += 1
@@ -235,6 +240,12 @@ def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
     yield counter_of(
         definitions.LAST_CHANCE_DRAINS, {(name,): pool.last_chances for name, pool in pools.items()}
     )
+    missed: dict[Labels, int] = {
+        (name, str(last).lower()): pool.missed_windows[last]
+        for name, pool in pools.items()
+        for last in (False, True)
+    }
+    yield counter_of(definitions.WINDOWS_MISSED, missed)
     pre_pulls: dict[Labels, int] = {
         (name, outcome): pool.pre_pulls[outcome]
         for name, pool in pools.items()

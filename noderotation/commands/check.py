@@ -26,7 +26,7 @@ def command(*, source: Source, strict: bool, output: str) -> None:
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
     if you give no file. The output shows when nodes become due for rotation, how many rotations fit in a
-    window, and any problems.
+    window, how long nodes live, and any problems.
 
     The command also suggests NodePool disruption budgets that pause consolidation during the windows.
     """

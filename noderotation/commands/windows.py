@@ -13,7 +13,7 @@ import click
 
 from hooks.rotation.model.durations import add_clamped, format_human_duration
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.policy.chances import merge_exclusions
+from hooks.rotation.policy.calendar import merge_exclusions
 from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.windows import (
     Occurrence,

@@ -9,6 +9,7 @@ from itertools import groupby
 from typing import Final
 
 from forecast.check_report import PoolSchedule, Report, Row
+from forecast.node_life import Change, format_life
 from forecast.wording import counted
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
@@ -29,6 +30,8 @@ _NODES_AT_RISK: Final = frozenset(
         Code.OVERRIDE_G_BELOW_K,
         Code.EXCLUSION_SHORTENS_LEAD,
         Code.SHORT_LEAD,
+        Code.TOO_FEW_WINDOWS,
+        Code.EXCLUSION_OUTLASTS_NODES,
     }
 )
 """The warnings that mean that some nodes may not be rotated in time."""
@@ -56,6 +59,15 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
                 "ageThresholdSeconds": entry.schedule.age_threshold,
                 "chances": entry.schedule.chances,
                 "capacity": entry.schedule.capacity,
+                "nodeLifeSeconds": entry.life and round(entry.life.average.total_seconds()),
+                "replacementFactor": entry.life and entry.life.factor,
+                "savings": [
+                    {
+                        "change": each.description,
+                        "nodeLifeSeconds": round(each.life.total_seconds()),
+                    }
+                    for each in _savings(entry)
+                ],
             }
             for entry in report.figures
         ],
@@ -89,6 +101,7 @@ def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
         _describe_obstacle(entry, codes) or _describe_sufficiency(entry, codes),
         *_describe_age(entry),
         _describe_capacity(entry),
+        *(() if codes & _NO_ROTATION else _describe_life(entry)),
     )
     return [
         f'NodePool "{entry.pool}" uses RotationPolicy "{entry.policy}".',
@@ -129,10 +142,19 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     """Yield a sentence about the age at which a node becomes due, unless a finding explains why it cannot."""
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
+    if entry.last_windows > 0 and lifetime is not None:
+        left = (
+            f"{format_human_duration(schedule.window_lead + schedule.max_rotation_time)} before it expires"
+            if schedule.continuous
+            else f"when it has {counted(entry.last_windows, 'usable window')} left"
+        )
+        expiry = f"It expires when its age reaches {format_human_duration(lifetime)}"
+        yield f"A node becomes due for rotation {left}. {expiry}."
+        return
     if not entry.expire_after_valid or (age is not None and age <= ZERO):
         return
     if age is None:
-        yield "To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`."
+        yield "To rotate these nodes, set ageThreshold to a duration or run `noderotation rotate`."
         return
     sentence = f"A node becomes due for rotation when its age reaches {format_human_duration(age)}"
     if lifetime is not None:
@@ -141,6 +163,22 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
             sentence += f". The node then has at least {windows} for its rotation,"
         sentence += f" and expires when its age reaches {format_human_duration(lifetime)}"
     yield f"{sentence}."
+
+
+def _describe_life(entry: PoolSchedule) -> Iterator[str]:
+    """Yield sentences about how often nodes are replaced, and about what would lower that."""
+    if entry.life is not None:
+        yield (
+            f"Nodes live {format_life(entry.life.average)} on average, so they are replaced "
+            f"{entry.life.factor:.1f} times as often as with Karpenter alone."
+        )
+    yield from (each.sentences for each in _savings(entry))
+
+
+def _savings(entry: PoolSchedule) -> list[Change]:
+    return list(
+        filter(None, (entry.life.by_calendar, entry.life.best_change) if entry.life else ())
+    )
 
 
 def _describe_capacity(entry: PoolSchedule) -> str:

@@ -24,7 +24,9 @@ def yaml_lines(fields: Mapping[str, object], indent: str = "") -> Iterator[str]:
         if isinstance(value, dict) and (is_long or key == "spec"):
             yield head
             yield from yaml_lines(value, f"{indent}  ")
-        elif isinstance(value, list) and (is_long or key == "maintenanceWindows"):
+        elif isinstance(value, list) and (
+            len(value) > 1 if key == "maintenanceWindows" else is_long
+        ):
             yield head
             yield from (f"{indent}- {yaml_line(item)}" for item in value)
         else:

@@ -70,6 +70,7 @@ def plan_json(report: Report) -> JsonObject:
                 "end": window.end,
                 "demand": window.due,
                 "capacity": window.capacity,
+                "excluded": window.excluded,
                 "rotations": window.started,
             }
             for pool in plan.pools

@@ -115,6 +115,13 @@ def _collapse_rows(similar_rows: list[tuple[str, ...]]) -> list[tuple[str, ...]]
 def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
     if pool.halt is not None:
         return "the NodePool is halted"
+    if window.due > window.capacity and (window.excluded or window.frozen):
+        part = "part of the window" if window.capacity else "the window"
+        return (
+            f"{part} is excluded (spec.exclusions)"
+            if window.excluded
+            else f"the NodePool is frozen during {part}"
+        )
     if window.due > window.capacity:
         return "the window is too short for all waiting nodes"
     return f"including {window.early} not yet due (rotateAhead)" if window.early else ""

@@ -38,6 +38,8 @@ TITLES: Final[dict[str, str]] = {
     Code.THROUGHPUT_BELOW_ARRIVAL: "Nodes become due faster than the windows can rotate them",
     Code.THROUGHPUT_BURST_SHORTFALL: "The windows cannot fit many nodes of the same age",
     Code.ROTATION_SPANS_NEXT_WINDOW: "A rotation can last into the next maintenance window",
+    Code.TOO_FEW_WINDOWS: "Nodes have fewer windows than minRotationChances",
+    Code.EXCLUSION_OUTLASTS_NODES: "Nodes will expire during an exclusion",
     Code.OVERRIDE_G_BELOW_K: "ageThreshold leaves fewer windows than minRotationChances",
     Code.ZONE_NOT_REPLICATED: "The new node can be in another zone",
     Code.NO_HEADROOM: "The NodePool's spec.limits do not allow an additional node",

@@ -18,7 +18,8 @@ FATAL = (
     "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
     "live through 2 window(s) (minRotationChances), and windows open up to 7d apart. The "
     "rotation itself can take another 1h17m. Raise expireAfter above 337h17m, or add windows so "
-    "that they open less than 6d23h21m30s apart, or lower minRotationChances to 1."
+    "that they open less than 6d23h21m30s apart, or lower minRotationChances to 1, or "
+    "set ageThreshold to calendar, which uses the windows that each node has."
 )
 ADVICE = """\
 Advice for NodePool "api":
@@ -43,6 +44,11 @@ AT_RISK = (
     "  The maintenance windows may not leave enough time to rotate every node before it expires. "
     "See the warnings below."
 )
+CALENDAR = f"""\
+  A node becomes due for rotation when it has 2 usable windows left. It expires when its age reaches 14d.
+{CAPACITY}
+  Nodes live 7d on average, so they are replaced 2.0 times as often as with Karpenter alone.
+  To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average."""
 AGES = (
     "  A node becomes due for rotation when its age reaches 5d22h43m. The node then has at least 2 windows "
     "for its rotation, and expires "
@@ -109,6 +115,9 @@ WORKED = {
     "ageThresholdSeconds": 513780,
     "chances": 2,
     "capacity": 10,
+    "nodeLifeSeconds": None,
+    "replacementFactor": None,
+    "savings": [],
 }
 
 
@@ -118,23 +127,37 @@ def test_the_worked_example() -> None:
     assert result.exit_code == 0
     assert result.stdout == (
         'NodePool "api" uses RotationPolicy "api".\n'
-        f"{SUFFICIENT}\n{AGES}\n{CAPACITY}\n"
+        f"{SUFFICIENT}\n{CALENDAR}\n"
         f"{ADVICE.format(weekly='11h14m', days='tue,fri')}"
         "No problems found.\n"
     )
     result = run("-f", *files, "--output", "json")
     assert json.loads(result.stdout) == {
         "findings": [],
-        "pools": [WORKED],
+        "pools": [
+            WORKED
+            | {
+                "ageThresholdSeconds": 600180,
+                "nodeLifeSeconds": 604800,
+                "replacementFactor": 2,
+                "savings": [{"change": "raise expireAfter to 342h", "nodeLifeSeconds": 907200}],
+            }
+        ],
         "notes": [],
         "consolidationBudgets": [ANY],
     }
 
 
+def test_auto_has_the_figures_of_its_formula() -> None:
+    assert told(policy(), pool())[1:4] == [SUFFICIENT, AGES, CAPACITY]
+    life = {"nodeLifeSeconds": 604800, "replacementFactor": 2, "savings": [ANY]}
+    assert judged(policy(), pool())[1]["pools"] == [WORKED | life]
+
+
 def test_the_folder_of_examples_is_the_worked_example() -> None:
     result = run("-f", str(EXAMPLES))
     assert result.exit_code == 0
-    assert f"{SUFFICIENT}\n{AGES}\n{CAPACITY}\n" in result.stdout
+    assert f"{SUFFICIENT}\n{CALENDAR}\n" in result.stdout
     folder = EXAMPLES / "saturday-only"
     assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 
@@ -273,7 +296,7 @@ def test_the_more_specific_policy_governs_and_the_other_is_mentioned() -> None:
     status, found = judged(policy("all"), policy("api", "{matchLabels: {workload: api}}"), pool())
     assert (status, found["pools"][0]["policy"]) == (0, "api")
     lines = told(policy("all"), policy("api", "{matchLabels: {workload: api}}"), pool())
-    assert lines[4:] == [
+    assert lines[6:] == [
         (
             "note: Policy all applies to no NodePool, because a more specific policy selects each "
             "NodePool that it matches."
@@ -317,7 +340,7 @@ def test_a_selector_that_matches_no_nodepool_is_told_to_programs_too() -> None:
 )
 def test_a_policy_that_starts_nothing_says_so(field: str, note: str) -> None:
     held = policy().replace("spec:", f"spec:\n  {field}: true")
-    assert told(held, pool())[4:] == [note, "Found 0 fatal findings, 0 warnings, 1 note."]
+    assert told(held, pool())[6:] == [note, "Found 0 fatal findings, 0 warnings, 1 note."]
 
 
 @pytest.mark.parametrize(
@@ -370,7 +393,7 @@ def test_a_nodepool_whose_nodes_never_expire() -> None:
     assert told(policy(), pool().replace("336h", "Never")) == [
         'NodePool "api" uses RotationPolicy "api".',
         "  New nodes of this NodePool never expire, so any maintenance windows are sufficient.",
-        "  To rotate these nodes, set ageThreshold in the policy or run `noderotation rotate`.",
+        "  To rotate these nodes, set ageThreshold to a duration or run `noderotation rotate`.",
         CAPACITY,
         "No problems found.",
     ]
@@ -424,7 +447,7 @@ def test_a_fatal_finding_is_not_buried_under_short_leads() -> None:
 
 def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
     stray = claim("c", "48h").replace("nodepool: api", "nodepool: web")
-    assert told(policy(), pool(), stray, "kind: Deployment")[4:] == [
+    assert told(policy(), pool(), stray, "kind: Deployment")[6:] == [
         "note: Ignored 1 object of kind Deployment, because this command does not need such objects.",
         "note: These NodeClaims were not checked, because their NodePool was not found: c.",
         "Found 0 fatal findings, 0 warnings, 2 notes.",

@@ -215,7 +215,10 @@ def test_folders(tmp_path: Path) -> None:
 @pytest.mark.parametrize("end", ["9999-12-31T23:59:59Z", "9999-12-31T23:59:59-08:00"])
 def test_an_exclusion_may_last_for_ever(start: str, end: str) -> None:
     found = checked(f"{POLICY}  exclusions: [{{start: '{start}', end: '{end}'}}]", POOL)
-    assert [row["code"] for row in found["findings"]] == ["ExclusionShortensLead"]
+    assert [row["code"] for row in found["findings"]] == [
+        "ExclusionShortensLead",
+        "ExclusionOutlastsNodes",
+    ]
     assert "an exclusion (spec.exclusions) until 9999-12-31T23:59:59Z" in found["notes"][0]
 
 

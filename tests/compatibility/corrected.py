@@ -38,6 +38,8 @@ TELLINGS: Final[dict[str, dict[str, Any]]] = {
     # The successor that nobody needs any more goes first; GovernanceLost follows.
     "0.1.0: governance lost and back, pass 6, 55": {"reason": "Withdrawing"},
     "0.1.0: policies tie, pass 5, 104": {"reason": "Withdrawing"},
+    # A node in its back-off is a candidate.
+    "0.1.0: failed-at-is-unreadable": {"reason": "BackingOff"},
     # Every placeholder waits for its node at first: that is no cause for a warning yet.
     "0.1.0: unschedulable": {
         "events": {"SurgeUnschedulable": None},

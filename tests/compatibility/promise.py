@@ -7,7 +7,8 @@ something may be less strict, or gone. All else must be the same.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
@@ -17,10 +18,10 @@ GUARDED: Final[Mapping[str, Callable[[Any, Any], bool]]] = MappingProxyType(
     {
         AT_MOST: lambda released, today: _or(today, math.inf) >= _or(released, math.inf),
         AT_LEAST: lambda released, today: _or(today, -math.inf) <= _or(released, -math.inf),
-        PATTERN: lambda released, today: today in {None, released, _with_any_year(released)},
+        PATTERN: lambda released, today: today in {None, released, _widened(released)},
         DEFAULT: lambda released, today: today == released,
         NEEDED: lambda released, today: {*(today or ())} <= {*(released or ())},
-        RULES: lambda released, today: {*(today or ())} <= {*(released or ())},
+        RULES: lambda released, today: all(_follows(rule, released or ()) for rule in today or ()),
     }
 )
 """Members that matter also where only one of both has them (None stands for the other): which pairs keep."""
@@ -52,9 +53,16 @@ def brief(**members: Any) -> dict[str, Any]:
     return {name: value for name, value in members.items() if value not in (None, [], {})}
 
 
-def _with_any_year(pattern: str | None) -> str | None:
+def _widened(pattern: str | None) -> str | None:
     """A pattern that takes all that this one does; of two arbitrary ones that is hard to tell."""
-    return pattern and pattern.replace("^[12][0-9]{3}-", "^[0-9]{4}-")
+    return pattern and pattern.replace("^[12][0-9]{3}-", "^[0-9]{4}-").replace(
+        "^(auto|", "^(auto|calendar|"
+    )
+
+
+def _follows(rule: str, released: Iterable[str]) -> bool:
+    """Whether a CEL rule is a released one, or a released one that allows one more word."""
+    return any(re.fullmatch(rf"(self == '\w+' \|\| )?{re.escape(each)}", rule) for each in released)
 
 
 def _or(limit: float | None, none: float) -> float:

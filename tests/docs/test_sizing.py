@@ -26,21 +26,20 @@ def test_the_example_of_what_fits_into_windows_is_what_check_says() -> None:
     assert checked(files) == told
 
 
-def test_the_ages_that_its_changes_lead_to_are_what_check_says() -> None:
+def test_the_lives_that_its_changes_lead_to_are_what_check_says() -> None:
     (files,) = re.findall(r"^```yaml\n(apiVersion.*?)^```$", SIZING, re.MULTILINE | re.DOTALL)
     changes = (
-        ("expireAfter: 336h", "expireAfter: 408h"),
+        ("expireAfter: 336h", "expireAfter: 365h"),
         ("[Tue, Thu]", "[Tue, Thu, Sat]"),
-        ("Period: 24h", "Period: 1h"),
         ("spec:\n  nodePool", "spec:\n  minRotationChances: 1\n  nodePool"),
     )
     said = [
         re.findall(
-            r"^  A node becomes due for rotation when its age reaches (\w+)\.",
+            r"^  Nodes live (\w+) on average",
             checked(files.replace(*change)),
             re.MULTILINE,
         )
         for change in changes
     ]
-    told = re.findall(r"^\| .+? \| (\d+d\w+) \|", SIZING, re.MULTILINE)
+    told = re.findall(r"^\| .+? \| (\d+d\w*) \|", SIZING, re.MULTILINE)
     assert said == [[age] for age in told]

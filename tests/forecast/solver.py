@@ -5,6 +5,7 @@ All times are whole seconds from the start of the forecast.
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 
 
@@ -38,3 +39,29 @@ def fewest_misses(slots: Sequence[int], latest_starts: Sequence[int]) -> int:
         return False
 
     return sum(not place(node, set()) for node in range(len(latest_starts)))
+
+
+def fewest_misses_of_groups(slots: Sequence[int], nodes: Sequence[tuple[int, str]]) -> int:
+    """Return how many nodes are left over if two nodes of one group never start at the same time.
+
+    Each node is its latest start and its group. The result comes from a maximum flow.
+    """
+    room: defaultdict[object, Counter[object]] = defaultdict(Counter)
+    for at in slots:
+        room["at", at]["end"] += 1
+    # No schedule needs more of the first times than there are nodes.
+    for node, (latest, group) in enumerate(nodes):
+        for at in sorted(set(slots))[: len(nodes)]:
+            if at <= latest:
+                room[node][group, at] = room[group, at]["at", at] = 1
+
+    def push(place: object, seen: set[object]) -> bool:
+        seen.add(place)
+        for target, free in list(room[place].items()):
+            if free and target not in seen and (target == "end" or push(target, seen)):
+                room[place][target] -= 1
+                room[target][place] += 1
+                return True
+        return False
+
+    return sum(not push(node, set()) for node in range(len(nodes)))

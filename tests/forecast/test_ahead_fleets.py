@@ -24,7 +24,7 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import count_rescued
 from hooks.rotation.policy.backlog import backlog_of
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from tests.forecast.solver import fewest_misses, start_slots
 
 SEEDS = range(int(os.environ.get("NODEROTATION_FLEETS", "30")))
@@ -164,8 +164,7 @@ def test_only_unavoidable_misses_remain_and_no_node_goes_early_in_vain(seed: int
     # than a fixed ageThreshold, and due because of an exclusion, stops being due when the exclusion ends.
     if policy.exclusions and policy.age_threshold is not None:
         return
-    schedule = compute_schedule(plain, fleet.pool, fleet.now)
-    backlog = backlog_of(plain, fleet.pool, fleet.claims, schedule, fleet.now)
+    backlog = backlog_of(Timetable(plain, fleet.pool, fleet.now), fleet.claims, fleet.now)
     assert (len(backlog.missed), count_rescued(backlog)) == (without, without - misses(nodes))
 
 

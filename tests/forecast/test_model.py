@@ -136,12 +136,14 @@ def test_a_node_that_expires_while_it_waits_for_its_successor_is_missed() -> Non
 
 
 def test_failures_back_off_and_follow_the_seed() -> None:
-    plan = planned(policy("02:00-08:00"), pool(), A, flags="--failure-rate 1")
+    plan = planned(policy("02:00-08:00"), pool(), node("a", "27h20m"), flags="--failure-rate 1")
     assert [each["start"][11:16] for each in plan["failedAttempts"]] == [
         "02:00",
         "02:45",
         "04:00",
         "06:15",
+        # In the last window, only failurePause applies.
+        *("02:00", "02:25", "02:50", "03:15"),
     ]
     assert missed(plan) == {"a": "AttemptsFailed"}
     world = (policy("02:00-08:00"), pool(), *FOUR)

@@ -46,9 +46,12 @@ def suggested(*objects: Object, flags: str = "") -> Any:
 
 
 def settings(result: Any) -> list[Object]:
-    """Return the spec of each policy without its selector and windows."""
+    """Return the spec of each policy without its selector, its windows and ``ageThreshold: calendar``."""
     common = {"nodePoolSelector", "maintenanceWindows"}
-    return [{k: v for k, v in p["spec"].items() if k not in common} for p in result["policies"]]
+    return [
+        {k: v for k, v in p["spec"].items() if k not in common and v != "calendar"}
+        for p in result["policies"]
+    ]
 
 
 def governing(*objects: Object) -> dict[str, str]:
@@ -99,7 +102,7 @@ def test_the_page_shows_real_output() -> None:
 def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
     done = run("suggest", pool(), pool("web"), *nodes(2, "100h"))
     (document,) = yaml.safe_load_all(done.stdout)
-    assert document["spec"] == policy("02:00-06:00")["spec"]
+    assert document["spec"] == policy("02:00-06:00", ageThreshold="calendar")["spec"]
     assert "# the default hours; see --days" in done.stdout
     assert (done.exit_code, done.stderr[:39]) == (0, "# No node will expire in the next 31d. ")
 
@@ -236,6 +239,16 @@ def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() 
     result = suggested(*slow, *brief, flags=HOUR)
     assert [each["until"] for each in result["nodePools"]] == [at("744h"), at("8784h")]
     assert (settings(result)[0]["rotateAhead"], result["summary"]["missed"]) == (True, 0)
+
+
+def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() -> None:
+    advice, flags = (
+        "To replace 33% fewer nodes of api, raise expireAfter to 342h.",
+        "--days Wed,Sat",
+    )
+    assert f"calendar # {advice}" in run(f"suggest {flags}", pool()).stdout
+    assert advice in suggested(pool(), flags=flags)["notes"]
+    assert "fewer nodes" not in run(f"suggest {flags}", pool(life="342h")).output
 
 
 def test_a_large_fleet_fits_on_one_screen() -> None:

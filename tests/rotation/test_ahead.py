@@ -17,6 +17,7 @@ from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts
@@ -45,6 +46,11 @@ AHEAD = policy(rotateAhead=True)
 def burst(size: int, left: str = "140h") -> list[Object]:
     """Nodes that are due in the nights of the 6th and the 7th."""
     return [node(name, left) for name in "abcdefghijkl"[:size]]
+
+
+def exhausted(app: str) -> Object:
+    """A PDB that allows no eviction now, but will when its Pods are healthy."""
+    return budget(app, 1) | {"status": {"disruptionsAllowed": 0, "expectedPods": 9}}
 
 
 def observe(after: str, *objects: Object) -> tuple[Observation, Fleet]:
@@ -181,7 +187,7 @@ def test_a_node_that_has_opted_out_needs_no_window() -> None:
 
 
 def test_the_next_node_takes_the_place_of_one_that_is_skipped() -> None:
-    world = (AHEAD, pool(), *burst(7), pod("db", "a"), pod("db", "b"), budget("db"))
+    world = (AHEAD, pool(), *burst(7), pod("db", "a"), pod("db", "b"), exhausted("db"))
     assert sync("50h10m", *world).claim == "c"
     assert starts(week(*world)).startswith("c 4 02:09")
 
@@ -189,12 +195,12 @@ def test_the_next_node_takes_the_place_of_one_that_is_skipped() -> None:
 def test_a_node_takes_that_place_only_if_its_nodeclaim_passes_the_checks() -> None:
     nodes = burst(7)
     nodes[2] = node("c", "140h", marks=ours(state="failed", failed_at="yesterday"))
-    world = (AHEAD, pool(), *nodes, pod("db", "a"), pod("db", "b"), budget("db"))
+    world = (AHEAD, pool(), *nodes, pod("db", "a"), pod("db", "b"), exhausted("db"))
     assert sync("50h10m", *world).claim == "d"
 
 
 def test_no_harmful_drain_is_forced_before_the_node_is_due() -> None:
-    world = (AHEAD, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), budget("db"))
+    world = (AHEAD, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), exhausted("db"))
     assert sync("50h10m", *world).step is Step.IDLE
     assert starts(week(*world)).startswith("a 6 02:00")
 
@@ -273,10 +279,63 @@ def test_a_node_whose_backoff_outlasts_its_last_window_brings_no_node_forward() 
 
 
 def test_no_node_takes_the_place_of_a_skipped_node_that_is_due() -> None:
-    due = (node("x", "60h"), pod("db", "x"), budget("db"))
+    due = (node("x", "60h"), pod("db", "x"), exhausted("db"))
     assert sync("50h", AHEAD, pool(), *burst(7), *due).step is Step.IDLE
 
 
 def test_a_node_that_is_being_deleted_needs_no_window() -> None:
     world = (AHEAD, pool(), *burst(6), node("g", "141h", deleted="-1m"))
     assert sync("74h", *world).figures.ahead == 0
+
+
+def test_nodes_that_share_a_workload_start_as_early_as_in_one_lane() -> None:
+    lanes = policy(rotateAhead=True, surge={"parallelism": 4})
+    shared, apart = ([pod(app or name, name) for name in "abcdefg"] for app in ("web", ""))
+    assert starts(week(lanes, pool(), *burst(7), *shared)) == starts(week(AHEAD, pool(), *burst(7)))
+    assert sync("50h10m", lanes, pool(), *burst(7), *shared).claim == "a"
+    assert sync("50h10m", lanes, pool(), *burst(7), *apart).step is Step.IDLE
+
+
+def test_a_workload_with_many_nodes_does_not_wait_for_all_other_nodes() -> None:
+    lanes = policy(rotateAhead=True, surge={"parallelism": 2})
+    world = (lanes, pool(), *burst(6, "20h"), *(pod("web", name) for name in "def"))
+    assert (sync("2h", *world).claim, week(*world)["missed"]) == ("d", [])
+
+
+@pytest.mark.parametrize("checks", ["Enforce", "Warn"])
+def test_the_other_nodes_leave_the_last_windows_to_slow_drains(checks: str) -> None:
+    rules = policy(rotateAhead=True, safety={"workloadChecks": checks})
+    plan = week(rules, pool(), *burst(6), pod("db", "a", KEPT), pod("db", "b", KEPT))
+    assert plan["missed"] == []
+    assert plan["rotations"][0]["start"] > at("24h")
+
+
+@pytest.mark.parametrize(
+    ("choice", "rotated"), [("Rotate", "a 5 02:00, b 6 02:34, c 7 02:34"), ("Expire", "")]
+)
+def test_pods_that_can_never_be_evicted_get_one_last_chance_each(choice: str, rotated: str) -> None:
+    rules = policy(rotateAhead=True, safety={"onLastChance": choice})
+    world = (rules, pool(), *burst(3), *(pod("db", name, KEPT) for name in "abc"))
+    assert starts(week(*world)) == rotated
+    assert sync("50h59m", *world).step is Step.IDLE
+    assert sync("74h", *world).annotations.get(names.LAST_CHANCE) == (rotated[:1] or None)
+
+
+def test_pods_are_read_once_and_only_if_they_can_matter() -> None:
+    assert sync("2h", AHEAD, pool(), *burst(3)).examined == {}
+    obs, fleet = observe("2h", AHEAD, pool(), *burst(6), node("z", "330h"))
+    read = decide(obs, fleet).examined
+    assert sorted(read) == [f"load/{name}" for name in "abcdef"]
+    assert decide(replace(obs, examined=read), fleet).examined == {}
+
+
+@pytest.mark.parametrize(("error", "cached"), [(ReadError, 6), (ReadTimeoutError, 0)])
+def test_pods_that_cannot_be_read_do_not_fail_the_sync(
+    error: type[ReadError], cached: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr(Fleet, "pods_on", refuse)
+    examined = sync("2h", AHEAD, pool(), *burst(6)).examined
+    assert [each.keep_until for each in examined.values()] == [None] * cached

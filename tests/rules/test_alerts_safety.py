@@ -12,6 +12,7 @@ from hooks import names
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.events import NOT_COUNTED
+from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from tests.rules.alerting import (
     AT_REST,
     DAY,
@@ -117,6 +118,25 @@ def test_a_last_chance_drain_fires_for_an_hour(tmp_path: Path, *, new_replica: b
     (story.replica("hooks-3") if new_replica else first).count(warned(names.LAST_CHANCE_TAKEN))
     story.minutes(2 * HOUR)
     judged(tmp_path, story, {29: [], 32: [LAST_CHANCE], 85: [LAST_CHANCE], 95: []})
+
+
+@pytest.mark.parametrize("new_replica", [False, True])
+def test_only_a_missed_last_window_fires(tmp_path: Path, *, new_replica: bool) -> None:
+    story, first, _ = begun()
+    missed = warned(names.WINDOW_MISSED)
+    first.count(missed)
+    story.minutes(10)
+    last = replace(missed, events=(replace(missed.events[0], outcome=LAST_WINDOW),))
+    (story.replica("hooks-3") if new_replica else first).count(last)
+    story.minutes(2 * HOUR)
+    fired = Fired(
+        "NodeRotationLastWindowMissed",
+        "A node of NodePool api has missed its last maintenance window.",
+        "1 node(s) of NodePool api were not rotated in their last usable maintenance window. Unless you"
+        " add a window, Karpenter may expire them without a replacement node. To see the nodes, their"
+        " expiry and the reasons, run `kubectl get events -n default --field-selector reason=WindowMissed`.",
+    )
+    judged(tmp_path, story, {39: [], 42: [fired], 95: [fired], 105: []})
 
 
 def test_health_that_stays_unknown_in_a_window_fires_only_its_own_alert(tmp_path: Path) -> None:

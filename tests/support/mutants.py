@@ -224,8 +224,8 @@ MORE_MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/policy/due.py",
-                "    if since is not None and now > since:\n",
-                "    if since is not None:\n",
+                "timetable.due_at(claim, now) <= now\n",
+                "timetable.due_at(claim, now).year < 9999\n",
             ),
         ),
     ),

@@ -34,7 +34,7 @@ QUIET = [
     "two-policies-tie",
     "unschedulable",
     "waits-for-a-node",
-    "window-has-just-closed",
+    "window-closed-an-hour-ago",
 ]
 """Fixtures of worlds in which nothing is to do before something changes."""
 

@@ -14,19 +14,24 @@ from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
+from hooks.rotation.model.blockers import load_key
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.records import Move
-from hooks.rotation.policy.ahead import Ahead, ahead_of
-from hooks.rotation.policy.due import is_due_only_to_drift
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead, ahead_of
+from hooks.rotation.policy.backlog import Backlog, backlog_of
+from hooks.rotation.policy.due import is_due_without_drift
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.schedule import Schedule, compute_schedule
+from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import (
@@ -68,9 +73,14 @@ class PoolSituation:
         self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
 
     @lazy
+    def timetable(self) -> Timetable:
+        """The usable windows and the due time of each node."""
+        return Timetable(self.policy, self.pool, self.now)
+
+    @property
     def schedule(self) -> Schedule:
         """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
-        return compute_schedule(self.policy, self.pool, self.now)
+        return self.timetable.schedule
 
     @lazy
     def other_lanes(self) -> list[Lane]:
@@ -97,10 +107,30 @@ class Situation(PoolSituation):
         self.obs, self._opted_out = obs, opted_out
 
     @lazy
+    def backlog(self) -> Backlog:
+        """The rotations that the NodePool has ahead of it, as far as the NodeClaims show them."""
+        ready = (c for c in self.obs.claims if c.ready and not isinstance(c.state, Malformed))
+        claims = [claim for claim in ready if claim.node_name not in self._opted_out]
+        return backlog_of(self.timetable, claims, self.now)
+
+    @lazy
     def ahead(self) -> Ahead:
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
-        claims = (claim for claim in self.obs.claims if claim.node_name not in self._opted_out)
-        return ahead_of(self.policy, self.pool, claims, self.schedule, self.now)
+        if not self.policy.rotate_ahead or self.pool.nodes_opt_out:
+            return NOTHING_AHEAD
+        known = self.obs.examined
+        loads = (
+            Queued(claim, load.slow_drain, load.workloads)
+            for claim in (self.contested if known else ())
+            if (load := known.get(load_key(claim.uid)))
+        )
+        return ahead_of(self.backlog.with_loads(loads))
+
+    @lazy
+    def contested(self) -> list[Claim]:
+        """The NodeClaims whose Pods matter to the plan for ``rotateAhead``, most urgent first."""
+        by_name = {claim.name: claim for claim in self.obs.claims}
+        return [by_name[name] for name in self.backlog.contested]
 
     def is_due_early(self, claim: Claim) -> bool:
         """Return whether the plan for ``rotateAhead`` lets the rotation of ``claim`` start or be retried."""
@@ -240,8 +270,8 @@ class Candidate:
     def only_drifted(self) -> bool:
         """Whether drift is the only reason to rotate the NodeClaim."""
         situation = self.situation
-        return is_due_only_to_drift(
-            situation.policy, situation.pool, self.claim, situation.schedule, situation.now
+        return self.claim.drifted and not is_due_without_drift(
+            situation.timetable, self.claim, situation.now
         )
 
     @lazy

@@ -89,9 +89,8 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     blocker = records_are_valid(situation) or not_halted(situation)
     if blocker is not None:
         return blocker.reason
-    policy, pool = situation.policy, situation.pool
     if situation.lane.for_drift == claim.name and not is_due(
-        policy, pool, claim, situation.schedule, situation.now
+        situation.timetable, claim, situation.now
     ):
         return Reason.NO_LONGER_DUE
     return None

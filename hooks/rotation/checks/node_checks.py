@@ -11,12 +11,12 @@ from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.hazards import blocking_hazard
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import is_due
-from hooks.rotation.policy.schedule import backoff
+from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import belongs_to_other_lane
 
 # These blockers are built once, because a NodePool can be large.
@@ -50,7 +50,7 @@ def claim_is_ready(_: Situation, claim: Claim) -> StartBlocker | None:
 def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
     """Return a blocker if the NodeClaim does not need to be rotated yet, else None."""
     # A NodeClaim usually needs rotating because of its age. `is_due` lists the other causes.
-    due = is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now) or (
+    due = is_due(situation.timetable, claim, situation.now) or (
         situation.policy.rotate_ahead and situation.is_due_early(claim)
     )
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
@@ -62,11 +62,21 @@ def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
         return None
     # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
     if isinstance(claim.failed_at, Malformed):
-        return StartBlocker(Reason.BACKING_OFF, skip=SkipReason.IN_BACKOFF)
-    until = add_clamped(claim.failed_at, backoff(situation.policy, claim.retry_count))
+        detail = (
+            f"The annotation {names.FAILED_AT} has the invalid value {claim.failed_at.text[:64]!r}."
+            " Remove the annotation to allow the next attempt"
+        )
+        return StartBlocker(Reason.BACKING_OFF, detail=detail, skip=SkipReason.IN_BACKOFF)
+    until = situation.timetable.retry_at(claim)
     if situation.now >= until:
         return None
-    return StartBlocker(Reason.BACKING_OFF, until, skip=SkipReason.IN_BACKOFF)
+    opens = situation.timetable.calendar.first_open(until)
+    detail = "The node is in its back-off after a failed attempt. " + (
+        f"The next attempt can start at {format_timestamp(opens)}"
+        if opens < (deadline(claim) or NEVER)
+        else "No maintenance window is left for another attempt"
+    )
+    return StartBlocker(Reason.BACKING_OFF, until, detail, skip=SkipReason.IN_BACKOFF)
 
 
 def node_exists(candidate: Candidate) -> StartBlocker | None:

@@ -23,7 +23,7 @@ from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.due import is_due
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.state.lanes import belongs_to_other_lane
 from hooks.rotation.state.workloads import (
     find_overlapping_reservation,
@@ -212,8 +212,7 @@ def is_successor_due(
     # accepted.
     if created_during_attempt(host, candidate) or host.created == candidate.started_at:
         return False
-    schedule = compute_schedule(policy, pool, now)
-    return host.name in soon_ahead or is_due(policy, pool, host, schedule, now)
+    return host.name in soon_ahead or is_due(Timetable(policy, pool, now), host, now)
 
 
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:

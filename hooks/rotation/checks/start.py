@@ -173,6 +173,9 @@ NODE_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, 
 WORKLOAD_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, WorkloadCheck))
 HEALTH_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, HealthCheck))
 CAPACITY_CHECKS: Final = tuple(check for check in START_CHECKS if isinstance(check, CapacityCheck))
+CANDIDATE_CHECKS: Final = tuple(
+    c for c in START_CHECKS if not isinstance(c, PoolCheck | ClaimCheck)
+)
 
 
 def pool_blocker(
@@ -210,7 +213,5 @@ def start_blocker(candidate: Candidate) -> StartBlocker | None:
     return (
         pool_blocker(candidate.situation)
         or claim_blocker(candidate.situation, candidate.claim)
-        or candidate_blocker(
-            candidate, (*NODE_CHECKS, *WORKLOAD_CHECKS, *HEALTH_CHECKS, *CAPACITY_CHECKS)
-        )
+        or candidate_blocker(candidate, CANDIDATE_CHECKS)
     )

@@ -11,13 +11,9 @@ from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.schedule import (
     DEFAULT_PROVISIONING_ESTIMATE,
-    deadline,
-    max_rotation_time,
 )
-from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.state.workloads import find_overlapping_reservation, find_pool_with_priority
 from hooks.rotation.successor.size_class import may_take_each_others_node
 
@@ -93,9 +89,7 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     if not rivals:
         return None
     # In a node's last window, a spare node is the smaller risk.
-    expiry, longest = deadline(claim), max_rotation_time(policy, claim.termination_grace_period)
-    near = expiry is not None and expiry - now < HORIZON
-    if expiry and near and chances_between(policy, now, expiry - longest, longest) <= 1:
+    if candidate.situation.timetable.windows_left(claim, now) <= 1:
         return None
     detail = (
         f"This rotation waits until NodeClaim {rivals[0].name} has its replacement node. "

@@ -57,6 +57,8 @@ class Code(StrEnum):
     NO_HEADROOM = "NoHeadroom"
     EXCLUSION_SHORTENS_LEAD = "ExclusionShortensLead"
     SHORT_LEAD = "ShortLead"
+    TOO_FEW_WINDOWS = "TooFewWindows"
+    EXCLUSION_OUTLASTS_NODES = "ExclusionOutlastsNodes"
 
 
 @dataclass(frozen=True, slots=True)

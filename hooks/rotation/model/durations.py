@@ -36,8 +36,11 @@ _GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
 )
 _FLAG_UNITS: Final[Mapping[str, int]] = MappingProxyType({**_GO_UNITS, "d": 86_400 * _SECOND})
 
-_MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
-_MAX_TIME: Final = datetime.max.replace(tzinfo=UTC)
+SECOND: Final = timedelta(seconds=1)
+ALWAYS: Final = datetime.min.replace(tzinfo=UTC)
+"""The time from which something applies that has no beginning."""
+NEVER: Final = datetime.max.replace(tzinfo=UTC)
+"""The time of something that does not happen, such as the expiry of a node with ``expireAfter: Never``."""
 
 _COMPONENT: Final = re.compile(r"(?!\Z)([0-9]*)(?:\.([0-9]*))?([^0-9.]*)")
 _ZERO_COMPONENTS: Final = re.compile(r"(?<=[hm])0[ms]")
@@ -142,7 +145,7 @@ def add_clamped(at: datetime, by: timedelta) -> datetime:
     try:
         return at + by
     except OverflowError:
-        return _MAX_TIME if by > ZERO else _MIN_TIME
+        return NEVER if by > ZERO else ALWAYS
 
 
 def elapsed(since: datetime, now: datetime) -> timedelta:
@@ -205,7 +208,7 @@ def _parse_stamp(text: str) -> datetime | Malformed:
         return datetime.fromisoformat(f"{date}T{clock}{micros}{offset}").astimezone(UTC)
     except OverflowError:
         # For example, the last second of year 9999 in a zone west of UTC is in year 10000 in UTC.
-        return _MAX_TIME if zone.startswith("-") else _MIN_TIME
+        return NEVER if zone.startswith("-") else ALWAYS
     except ValueError:
         return Malformed(text)
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.codes import Finding
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.selectors import Selector
 
@@ -68,8 +69,10 @@ class Policy:
     windows: tuple[Window, ...]
     uid: str = ""
     generation: int = 0
-    # None stands for `ageThreshold: auto`.
+    created: datetime = field(default=ALWAYS, compare=False)
+    # None stands for `ageThreshold: auto`, or for `calendar` if `by_calendar` is set.
     age_threshold: timedelta | None = None
+    by_calendar: bool = False
     chances: int = 2
     exclusions: tuple[Exclusion, ...] = ()
     suspend: bool = False
@@ -96,6 +99,11 @@ class Policy:
     pre_pull: PrePull | None = None
     """The settings of the pre-pull, or None if it is not enabled."""
     jobs: Jobs | None = None
+
+    @property
+    def is_auto(self) -> bool:
+        """Whether the policy has ``ageThreshold: auto``."""
+        return self.age_threshold is None and not self.by_calendar
 
     @property
     def may_forgo_successor(self) -> bool:

@@ -6,6 +6,7 @@ The plan is computed again in every sync:
    waiting. If both schedules lose equally many nodes, nothing is rotated early.
 2. Otherwise, schedule backwards from the deadlines, with a margin. A node that is at risk, or that takes up
    time which such a node needs, becomes due at its time in that schedule.
+3. If shared workloads or slow drains still cost a node, bring those times forward by whole windows.
 
 Once the first nodes have been rotated, the others just fit, and step 1 would end the plan before the margin
 is gained. The NodePool's ``ahead-until`` annotation therefore records which nodes were at risk.
@@ -13,28 +14,23 @@ is gained. The NodePool's ``ahead-until`` annotation therefore records which nod
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from bisect import bisect_left
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Mode
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.backlog import Backlog, backlog_of, latest_start
-from hooks.rotation.policy.capacity import (
-    NEVER,
-    Capacity,
-    Demand,
-    Slot,
-    earliest_starts,
-    latest_starts,
-)
-from hooks.rotation.policy.due import is_due, mode_for
-from hooks.rotation.policy.schedule import Schedule, duration_or_none, failure_pause
+from hooks.rotation.policy.backlog import Backlog, time_to_delete
+from hooks.rotation.policy.calendar import OpenTime, Slot
+from hooks.rotation.policy.capacity import Demand, earliest_starts, latest_starts
+from hooks.rotation.policy.due import is_due_without_drift, mode_for
+from hooks.rotation.policy.schedule import deadline, failure_pause
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import Occurrence
 
 SLOWDOWN: Final = 1.1
@@ -57,6 +53,10 @@ class Ahead:
     """The NodeClaims that may be rotated now in place of an early one that is skipped, in order."""
     until: datetime | None = None
     """The new value for the ``ahead-until`` annotation, or None if the annotation needs no change."""
+    urgency: Mapping[str, datetime] = field(default_factory=dict)
+    """The times that stand in for the expiries of some NodeClaims in the order of rotation."""
+    forced: Container[str] = ()
+    """The NodeClaims whose early rotation, if they have one, is their last chance."""
 
     def is_due(self, name: str, now: datetime) -> bool:
         """Return whether the time for the NodeClaim's early rotation has come."""
@@ -74,15 +74,9 @@ class Ahead:
 NOTHING_AHEAD: Final = Ahead()
 
 
-def ahead_of(
-    policy: Policy, pool: Pool, claims: Iterable[Claim], schedule: Schedule, now: datetime
-) -> Ahead:
-    """Return the plan for a NodePool with these NodeClaims. The plan is empty without ``rotateAhead``."""
-    if not policy.rotate_ahead or pool.nodes_opt_out:
-        return NOTHING_AHEAD
-    rotatable = (c for c in claims if c.ready and not isinstance(c.state, Malformed))
-    backlog = backlog_of(policy, pool, rotatable, schedule, now)
-    plan = plan_ahead(backlog)
+def ahead_of(backlog: Backlog) -> Ahead:
+    """Return the plan for a NodePool, with the times at which its early rotations are expected to start."""
+    plan = plan_ahead(backlog, backlog.timetable.pool.ahead_until)
     if not plan.times:
         return plan
     turns, due = turns_with(backlog, plan.times), {each.name: each.due for each in backlog.demands}
@@ -90,28 +84,32 @@ def ahead_of(
     return replace(plan, starts=starts)
 
 
-def plan_ahead(backlog: Backlog) -> Ahead:
-    """Return the early rotations that keep as many nodes as possible from expiring."""
-    now, recorded = backlog.now, backlog.pool.ahead_until
+def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
+    """Return the early rotations that save the most nodes. ``recorded`` is the ``ahead-until`` annotation."""
+    now = backlog.now
     known = recorded if isinstance(recorded, datetime) else now
     if known <= now and not backlog.missed:
-        return NOTHING_AHEAD
+        return Ahead(urgency=backlog.urgency)
     earliest = _earliest_useful_starts(backlog)
     rescued = _rescued(backlog, earliest)
     savable = [each for each in backlog.at_stake if each.name in earliest]
     at_risk = rescued | {each.name for each in savable if each.expiry <= known}
     groups = list(_crowded_groups(backlog, savable, at_risk))
     if not groups:
-        return NOTHING_AHEAD
+        return Ahead(urgency=backlog.urgency)
     times = {
         each.name: at
         for group in reversed(groups)
         for each, needed in group
         if (at := max(needed, earliest[each.name])) < each.due
     }
+    if rescued and backlog.has_loads and _count_saved(backlog, times) < len(rescued):
+        times = _early_enough(backlog, times, earliest, rescued)
     first = [each for each, _ in groups[-1]]
     return Ahead(
         times,
+        urgency=backlog.urgency,
+        forced=backlog.forced,
         reserves=[
             each.name
             for each in first
@@ -125,7 +123,9 @@ def plan_ahead(backlog: Backlog) -> Ahead:
 
 def turns_with(backlog: Backlog, times: Mapping[str, datetime]) -> dict[str, datetime]:
     """Return when each rotation is expected to start, if some NodeClaims become due early at ``times``."""
-    return earliest_starts(backlog.capacity, backlog.demands, too_late_last=True, early=times)
+    return earliest_starts(
+        backlog.time, backlog.lanes, backlog.demands, too_late_last=True, early=times
+    )
 
 
 def count_rescued(backlog: Backlog) -> int:
@@ -133,37 +133,40 @@ def count_rescued(backlog: Backlog) -> int:
     return len(_rescued(backlog, _earliest_useful_starts(backlog))) if backlog.missed else 0
 
 
-def is_ahead(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, start: datetime) -> bool:
+def is_ahead(timetable: Timetable, claim: Claim, start: datetime) -> bool:
     """Return whether the rotation of ``claim``, which began at ``start``, is an early one."""
-    if not policy.rotate_ahead or pool.lane_of(claim.name).for_drift == claim.name:
+    if (
+        not timetable.policy.rotate_ahead
+        or timetable.pool.lane_of(claim.name).for_drift == claim.name
+    ):
         return False
-    return not is_due(policy, pool, replace(claim, drifted=False), schedule, start)
+    return not is_due_without_drift(timetable, claim, start)
 
 
 def is_too_late(policy: Policy, claim: Claim, now: datetime) -> bool:
     """Return whether the node lets all others go first, because it will expire before it has a successor."""
     return (
         policy.rotate_ahead
-        and now > latest_start(policy, claim)
+        and (deadline(claim) or NEVER) - now < time_to_delete(policy)
         and mode_for(policy, claim, now) is Mode.SURGE
     )
 
 
 def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
     """Return the time from which a rotation would save each node. Nodes that cannot be saved are left out."""
-    capacity, now = backlog.capacity, backlog.now
-    lifetime, free = duration_or_none(backlog.pool.expire_after), min(capacity.lanes)
-    times = {}
+    time, calendar = backlog.time, backlog.timetable.calendar
+    lifetime, free, times = backlog.timetable.schedule.expire_after, min(backlog.lanes).at, {}
     for each in backlog.at_stake:
-        last = capacity.last_open(each.latest)
+        last = time.last_open(each.latest)
         if last is None:
             continue
-        at = now if each.retry is None else max(now, each.retry)
-        if lifetime is not None:
+        at = max(backlog.now, each.earliest)
+        if lifetime:
             # A successor that needed its rotation by the same time as the node would only take its place.
-            after = add_clamped(last.start, each.lane_time)
-            expiry = add_clamped(capacity.first_open(after) or after, each.expiry - each.latest)
-            at = max(at, min(add_clamped(expiry, -lifetime), each.due))
+            later = calendar.first_open(add_clamped(last.start, each.lane_time))
+            # If the wait for the next window outlasts several lives, it is enough to save one of them.
+            lives = max(1, -((each.latest - later) // lifetime)) * lifetime
+            at = max(at, min(add_clamped(later, each.expiry - each.latest - lives), each.due))
         if max(at, free) <= last.start:
             times[each.name] = at
     return times
@@ -171,11 +174,40 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
 
 def _rescued(backlog: Backlog, earliest: Mapping[str, datetime]) -> set[str]:
     """Return the names of as many nodes that would expire as early rotations can save."""
-    best = turns_with(backlog, earliest)
-    count = len(backlog.missed) - sum(each.name not in best for each in backlog.at_stake)
+    count = _count_saved(backlog, earliest)
     savable = [each.name for each in backlog.missed if each.name in earliest]
     # The misses that cannot be avoided are the first ones, for which too little time is left.
     return set(savable[-count:]) if count > 0 else set()
+
+
+def _count_saved(backlog: Backlog, times: Mapping[str, datetime]) -> int:
+    turns = turns_with(backlog, times)
+    return len(backlog.missed) - sum(each.name not in turns for each in backlog.at_stake)
+
+
+def _early_enough(
+    backlog: Backlog,
+    times: dict[str, datetime],
+    earliest: Mapping[str, datetime],
+    rescued: set[str],
+) -> dict[str, datetime]:
+    """Return ``times``, brought forward to the last window from which a forward schedule saves the nodes."""
+    last = max(each.latest for each in backlog.missed if each.name in rescued)
+    rivals = [each for each in backlog.at_stake if each.latest <= last and each.name in earliest]
+    calendar = backlog.timetable.calendar
+
+    def in_last(windows: int) -> dict[str, datetime]:
+        since = calendar.few_left_from(last, windows)
+        return times | {
+            each.name: at
+            for each in rivals
+            if (at := max(since, earliest[each.name])) < times.get(each.name, each.due)
+        }
+
+    counts = range(calendar.count(backlog.now, last) + 1)
+    return in_last(
+        bisect_left(counts, len(rescued), key=lambda n: _count_saved(backlog, in_last(n)))
+    )
 
 
 def _crowded_groups(
@@ -189,14 +221,14 @@ def _crowded_groups(
     if last < 0:
         return
     schedules = [
-        latest_starts(backlog.capacity, demands),
+        latest_starts(backlog.time, len(backlog.lanes), demands),
         *_schedules_with_margin(backlog, demands[: last + 1]),
     ]
     # A node is due one rotation before its start, because another node may have just taken the lane.
     lead = max((each.lane_time for each in demands), default=timedelta())
     group: list[tuple[Demand, datetime]] = []
     for each in reversed(demands[: last + 1]):
-        own = backlog.capacity.last_open(each.latest)
+        own = backlog.time.last_open(each.latest)
         if group and own is not None and add_clamped(own.start, lead) <= group[-1][1]:
             yield group[::-1]
             group = []
@@ -214,19 +246,19 @@ def _schedules_with_margin(
     backlog: Backlog, demands: Sequence[Demand]
 ) -> Iterable[Mapping[str, Slot]]:
     """Return one schedule with a failed attempt in every window, and one in which all rotations are slow."""
-    capacity = backlog.capacity
-    failure = backlog.policy.ready_timeout + failure_pause(backlog.policy)
+    policy, lanes = backlog.timetable.policy, len(backlog.lanes)
+    failure = policy.ready_timeout + failure_pause(policy)
     shortened = [
         Occurrence(each.start, each.end - min(failure, (each.end - each.start) / 2))
-        for each in capacity.periods
+        for each in backlog.time.periods
     ]
     hurried = [
-        Demand(each.name, add_clamped(each.latest, -failure), each.lane_time) for each in demands
+        Demand(e.name, add_clamped(e.latest, -failure), e.lane_time, workloads=e.workloads)
+        for e in demands
     ]
     # Multiplying a duration by a float is slow, and most nodes have the same lane time.
     slowed = {time: time * SLOWDOWN for time in {each.lane_time for each in demands}}
-    slow = [Demand(each.name, each.latest, slowed[each.lane_time]) for each in demands]
-    return (
-        latest_starts(Capacity(shortened, capacity.lanes), hurried),
-        latest_starts(capacity, slow),
+    slow = [Demand(e.name, e.latest, slowed[e.lane_time], workloads=e.workloads) for e in demands]
+    return latest_starts(OpenTime(shortened), lanes, hurried), latest_starts(
+        backlog.time, lanes, slow
     )

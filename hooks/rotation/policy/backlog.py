@@ -2,27 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Container, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 
 from hooks.lazy import lazy
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Jobs, Policy
-from hooks.rotation.policy.capacity import NEVER, SECOND, Capacity, Demand, earliest_starts
-from hooks.rotation.policy.chances import open_periods
-from hooks.rotation.policy.due import due_at, order_key, rotates_for_drift
-from hooks.rotation.policy.schedule import (
-    Schedule,
-    backoff,
-    deadline,
-    expected_rotation_time,
-    failure_pause,
-)
+from hooks.rotation.policy.calendar import OpenTime
+from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts, latest_starts
+from hooks.rotation.policy.due import is_requested, order_key, rotates_for_drift
+from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
+from hooks.rotation.policy.schedule import deadline, expected_rotation_time, failure_pause
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY, HORIZON
 
 
@@ -30,13 +26,16 @@ from hooks.rotation.policy.windows import DAY, HORIZON
 class Backlog:
     """The NodeClaims of a NodePool that no rotation has started on, and the time that is left for them."""
 
-    policy: Policy
-    pool: Pool
+    timetable: Timetable
     now: datetime
     demands: Sequence[Demand]
     """One entry for each NodeClaim, in the order of rotation."""
-    lanes: Sequence[datetime]
-    """For each lane, when its rotation in progress and its cooldown are expected to end."""
+    lanes: Sequence[FreeLane]
+    urgency: Mapping[str, datetime] = field(default_factory=dict)
+    """The time that stands in for the expiry of each node behind which nodes of the same workload wait."""
+    forced: Container[str] = ()
+    """The nodes with a Pod that can never be evicted. They start only on their last chance."""
+    has_loads: bool = False
 
     @lazy
     def at_stake(self) -> list[Demand]:
@@ -45,63 +44,89 @@ class Backlog:
         return [each for each in self.demands if self.now < each.expiry < horizon]
 
     @lazy
-    def capacity(self) -> Capacity:
-        """The open periods up to the first window after the last deadline, and when each lane is free."""
-        policy, pool, now = self.policy, self.pool, self.now
-        pauses = [
-            now,
-            _after(pool.freeze, ZERO),
-            _after(pool.last_failure_at, failure_pause(policy)),
-        ]
-        resumes = max(filter(None, pauses))
-        last = self.at_stake[-1].expiry if self.at_stake else now
-        periods = open_periods(policy, now, add_clamped(last, 8 * DAY))
-        return Capacity(
-            [period for period in periods if period.end > resumes],
-            [max(free, resumes) for free in self.lanes],
-        )
+    def time(self) -> OpenTime:
+        """The open periods from the first free lane up to the first window after the last deadline."""
+        last = add_clamped(self.at_stake[-1].expiry if self.at_stake else self.now, 8 * DAY)
+        return OpenTime(self.timetable.calendar.between(min(self.lanes).at, last))
 
     @lazy
     def turns(self) -> dict[str, datetime]:
-        """When each rotation is expected to start if none starts early, by NodeClaim name.
-
-        A NodeClaim is left out if it expires first, or if its turn comes long after the last deadline.
-        """
-        return earliest_starts(self.capacity, self.demands, too_late_last=self.policy.rotate_ahead)
+        """When each rotation starts if none starts early. A NodeClaim that expires first is left out."""
+        ahead = self.timetable.policy.rotate_ahead
+        return earliest_starts(self.time, self.lanes, self.demands, too_late_last=ahead)
 
     @lazy
     def missed(self) -> list[Demand]:
         """The entries of ``at_stake`` that expire without a rotation if none starts early."""
         return [each for each in self.at_stake if each.name not in self.turns]
 
+    @lazy
+    def contested(self) -> list[str]:
+        """The NodeClaims whose Pods matter to today's plan, most urgent first.
 
-def backlog_of(
-    policy: Policy, pool: Pool, claims: Iterable[Claim], schedule: Schedule, now: datetime
-) -> Backlog:
+        The others can wait a day even if all nodes share a workload and all drains take as long as they can.
+        """
+        policy, at, count = self.timetable.policy, add_clamped(max(self.lanes).at, DAY), 0
+        longest = self.timetable.schedule.max_rotation_time + policy.safety.recovery_timeout
+        for number, each in enumerate(self.at_stake, 1):
+            if (turn := self.time.first_open(at)) > each.latest:
+                count = number
+            else:
+                at = add_clamped(turn, longest + each.lane_time)
+        return [each.name for each in self.at_stake[:count]]
+
+    def with_loads(self, loads: Iterable[Queued]) -> Backlog:
+        """Return the backlog with the shared workloads and the slow drains of the given nodes."""
+        policy, changed = self.timetable.policy, dict[str, Demand]()
+        matter = [e for e in loads if e.blocked or (e.workloads and policy.parallelism > 1)]
+        if not matter:
+            return self
+        demands, forces = {e.name: e for e in self.demands}, policy.safety.rotate_on_last_chance
+        skipped = [each for each in matter if each.blocked and policy.safety.enforce]
+        forced = last_chances(policy, skipped, self.now, skipped[0].claim) if skipped else {}
+        for load in matter:
+            each = demands[load.claim.name]._replace(workloads=load.workloads)
+            if load.blocked:
+                each = each._replace(lane_time=time_in_lane(policy, load))
+            if each.name in forced:
+                at = max(each.earliest, forced[each.name] if forces else NEVER)
+                each = each._replace(due=max(each.due, at), drift_due=NEVER, earliest=at)
+            demands[each.name] = changed[each.name] = each
+        # The lanes stay busy only if a workload with many nodes does not wait for all other nodes.
+        chained = [each for each in changed.values() if each.name not in forced]
+        slots = latest_starts(self.time, len(chained), chained) if policy.parallelism > 1 else {}
+        urgency = {
+            each.name: max(self.now, slot.start if slot else ALWAYS) + (each.expiry - each.latest)
+            for each in (chained if slots else ())
+            if (slot := slots.get(each.name)) != self.time.last_open(each.latest)
+        }
+        ordered = sorted(demands.values(), key=lambda each: urgency.get(each.name, each.expiry))
+        return replace(self, demands=ordered, urgency=urgency, forced=forced, has_loads=True)
+
+
+def backlog_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -> Backlog:
     """Return the backlog of a NodePool that has the given NodeClaims."""
-    rotating = {lane.anchor for lane in pool.lanes}
-    ends, waiting = dict[str | None, datetime | None](), []
-    for claim in claims:
-        if claim.name in rotating:
+    policy, pool, builder = timetable.policy, timetable.pool, DemandBuilder(timetable, now)
+    anchors = {lane.anchor for lane in pool.lanes}
+    rotating = {claim.name: claim for claim in claims if claim.name in anchors}
+    waiting = sorted((c for c in claims if not c.deleting and c.name not in anchors), key=order_key)
+    demands = paced_by_jobs(policy, [builder.build(claim) for claim in waiting])
+    return Backlog(timetable, now, demands, free_lanes(policy, pool, rotating, now))
+
+
+def free_lanes(
+    policy: Policy, pool: Pool, claims: Mapping[str, Claim], now: datetime
+) -> list[FreeLane]:
+    """Return when each lane's rotation, its cooldown and the NodePool's pauses are expected to be over."""
+    paused, free = _after(pool.last_failure_at, failure_pause(policy)), []
+    for lane in map(pool.lane, range(1, policy.parallelism + 1)):
+        end = now if lane.anchor else lane.last_rotation_at
+        if claim := claims.get(lane.anchor or ""):
             expected = expected_rotation_time(policy, claim.termination_grace_period)
-            ends[claim.name] = _after(claim.started_at, expected) or add_clamped(now, expected)
-        elif not claim.deleting:
-            waiting.append(claim)
-    free = {
-        lane.number: _after(
-            max(ends.get(lane.anchor) or now, now) if lane.anchor else lane.last_rotation_at,
-            policy.cooldown_after,
-        )
-        for lane in pool.lanes
-    }
-    builder = DemandBuilder(policy, pool, schedule, now)
-    return Backlog(
-        policy,
-        pool,
-        now,
-        paced_by_jobs(policy, [builder.build(claim) for claim in sorted(waiting, key=order_key)]),
-        [free.get(number) or now for number in range(1, policy.parallelism + 1)],
-    )
+            end = max(now, _after(claim.started_at or now, expected))
+        at = max(now, paused, _after(pool.freeze, ZERO), _after(end, policy.cooldown_after))
+        free.append(FreeLane(at, lane.workloads if lane.anchor else lane.last_workloads))
+    return free
 
 
 def max_closed_nodes(jobs: Jobs, pool_size: int) -> int:
@@ -124,29 +149,27 @@ def paced_by_jobs(policy: Policy, demands: list[Demand]) -> list[Demand]:
 class DemandBuilder:
     """Works out when the rotation of a NodeClaim may start, when it must start, and how long it takes."""
 
-    def __init__(self, policy: Policy, pool: Pool, schedule: Schedule, now: datetime) -> None:
-        self._policy, self._pool, self._schedule, self._now = policy, pool, schedule, now
-        self._before_expiry = -_time_to_delete(policy)
-        self._lane_time = cache(partial(_lane_time, policy))
+    def __init__(self, timetable: Timetable, now: datetime) -> None:
+        self._timetable, self._now = timetable, now
+        self._before_expiry = -time_to_delete(timetable.policy)
+        self._lane_time = cache(partial(_lane_time, timetable.policy))
 
     def build(self, claim: Claim) -> Demand:
         """Return the demand of one NodeClaim."""
-        policy, pool, now = self._policy, self._pool, self._now
-        expiry = deadline(claim) or NEVER
-        undrifted = replace(claim, drifted=False) if claim.drifted else claim
-        due = due_at(policy, pool, undrifted, self._schedule, now)
-        # A NodeClaim is due only after, and not exactly at, the time that its age gives.
-        due = NEVER if due is None else now if due <= now else add_clamped(due, SECOND)
-        failed = claim.state is ClaimState.FAILED
-        retry = _after(claim.failed_at, backoff(policy, claim.retry_count)) if failed else None
+        timetable, now, expiry = self._timetable, self._now, deadline(claim) or NEVER
+        retry = max(now, timetable.retry_at(claim)) if claim.failed_at else now
+        due = now if is_requested(timetable.pool, claim) else timetable.due_at(claim, now)
+        earliest = due if due <= now else min(due, timetable.calendar.window_over(claim.created))
         return Demand(
             claim.name,
             add_clamped(expiry, self._before_expiry),
             self._lane_time(claim.termination_grace_period),
-            due if retry is None else max(due, retry),
+            max(due, retry),
             expiry,
-            (retry or now) if claim.drifted and rotates_for_drift(policy, pool) else NEVER,
-            retry,
+            retry
+            if claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
+            else NEVER,
+            max(earliest, retry),
         )
 
 
@@ -157,14 +180,10 @@ def _lane_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     return max(total - surge, surge, SECOND) if policy.recreate else max(total, SECOND)
 
 
-def latest_start(policy: Policy, claim: Claim) -> datetime:
-    """Return the last start at which a rotation is expected to delete the NodeClaim before it expires."""
-    return add_clamped(deadline(claim) or NEVER, -_time_to_delete(policy))
-
-
-def _time_to_delete(policy: Policy) -> timedelta:
+def time_to_delete(policy: Policy) -> timedelta:
+    """Return how long before its expiry a rotation must start to delete the NodeClaim in the usual time."""
     return SECOND + (ZERO if policy.recreate else expected_rotation_time(policy, ZERO))
 
 
-def _after(since: object, span: timedelta) -> datetime | None:
-    return add_clamped(since, span) if isinstance(since, datetime) else None
+def _after(since: object, span: timedelta) -> datetime:
+    return add_clamped(since, span) if isinstance(since, datetime) else ALWAYS

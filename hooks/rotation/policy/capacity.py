@@ -1,4 +1,4 @@
-"""Computes when queued rotations can start, given a policy's windows, exclusions and lanes.
+"""Computes when queued rotations can start, given the open periods, the lanes and the nodes' workloads.
 
 :func:`earliest_starts` schedules forwards, and says when each node's turn comes. :func:`latest_starts`
 schedules backwards from the deadlines, and says how long each node can wait.
@@ -6,21 +6,14 @@ schedules backwards from the deadlines, and says how long each node can wait.
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from enum import IntEnum
-from heapq import heappop, heappush, heapreplace
-from typing import Final, NamedTuple
+from heapq import heapify, heappop, heappush, heapreplace
+from typing import NamedTuple
 
-from hooks.lazy import lazy
-from hooks.rotation.model.durations import ZERO, add_clamped
-from hooks.rotation.policy.windows import Occurrence
-
-NEVER: Final = datetime.max.replace(tzinfo=UTC)
-"""A time that stands for a deadline or a due time that a node does not have."""
-SECOND: Final = timedelta(seconds=1)
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.policy.calendar import OpenTime, Slot
 
 
 class Priority(IntEnum):
@@ -44,57 +37,22 @@ class Demand(NamedTuple):
     expiry: datetime = NEVER
     drift_due: datetime = NEVER
     """The time from which drift lets the rotation start, after all nodes that are due for another reason."""
-    retry: datetime | None = None
-    """When the backoff after a failed attempt ends. Not even an early rotation starts before then."""
+    earliest: datetime = ALWAYS
+    """The time before which not even an early rotation starts."""
     workloads: frozenset[str] = frozenset()
-    """The workloads on the node, if known. Only :func:`latest_starts` keeps their nodes apart."""
+    """The workloads on the node, if known. Nodes that share a workload are rotated one after another."""
 
 
-class Slot(NamedTuple):
-    """The time at which a rotation starts, and the open period that contains this time."""
+class FreeLane(NamedTuple):
+    """The time from which a lane can start a rotation, and the workloads that it reserves until then."""
 
-    start: datetime
-    period: Occurrence
-
-
-@dataclass(frozen=True)
-class Capacity:
-    """The time that a NodePool has for starting rotations."""
-
-    periods: Sequence[Occurrence]
-    """The periods in which a rotation may start, in order."""
-    lanes: Sequence[datetime]
-    """For each lane, the time from which the lane can start a rotation."""
-
-    @lazy
-    def _starts(self) -> list[datetime]:
-        return [period.start for period in self.periods]
-
-    def count_opened_by(self, at: datetime) -> int:
-        """Return how many of the periods have begun by ``at``."""
-        return bisect_right(self._starts, at)
-
-    def first_open(self, at: datetime) -> datetime | None:
-        """Return the first moment from ``at`` on at which a rotation may start, or None if there is none."""
-        index = bisect_right(self._starts, at)
-        if index and at < self.periods[index - 1].end:
-            return at
-        return self._starts[index] if index < len(self._starts) else None
-
-    def last_open(self, at: datetime, reserve: timedelta = ZERO) -> Slot | None:
-        """Return the last moment up to ``at`` at which a rotation may start, or None if there is none.
-
-        The moment lies at least ``reserve`` away from both ends of its period.
-        """
-        index = bisect_right(self._starts, add_clamped(at, -reserve) if reserve else at)
-        if not index:
-            return None
-        period = self.periods[index - 1]
-        return Slot(min(at, period.end - (reserve or SECOND)), period)
+    at: datetime
+    workloads: frozenset[str] = frozenset()
 
 
 def earliest_starts(
-    capacity: Capacity,
+    time: OpenTime,
+    free: Sequence[FreeLane],
     demands: Sequence[Demand],
     *,
     too_late_last: bool,
@@ -106,33 +64,25 @@ def earliest_starts(
     still occupies a lane until the node expires. With ``too_late_last``, all other due nodes go before it.
     ``early`` gives the times from which some nodes may be rotated before they are due.
     """
-    times, normal = early or {}, Priority.NORMAL
-    arrivals = [
-        (times.get(each.name, each.due), normal, index) for index, each in enumerate(demands)
-    ]
-    arrivals += [
-        (each.drift_due, Priority.DRIFTED, index)
-        for index, each in enumerate(demands)
-        if each.drift_due < each.due
-    ]
-    arrivals.sort(reverse=True)
-    lanes, starts = sorted(capacity.lanes), dict[str, datetime]()
-    queue: list[tuple[Priority, int]] = []
-    periods = iter(capacity.periods)
-    at = closes = lanes[0]
+    times, numbered = early or {}, list(enumerate(demands))
+    arrivals = [(times.get(each.name, each.due), Priority.NORMAL, n) for n, each in numbered]
+    arrivals += [(e.drift_due, Priority.DRIFTED, n) for n, e in numbered if e.drift_due < e.due]
+    heapify(arrivals)
+    lanes, starts = sorted(lane.at for lane in free), dict[str, datetime]()
+    queue, turns, at = list[tuple[Priority, int]](), _WorkloadTurns(time, free), ALWAYS
     while queue or arrivals:
-        at = max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[-1][0])
-        while at >= closes:
-            if (period := next(periods, None)) is None:
-                return starts
-            at, closes = max(at, period.start), period.end
-        while arrivals and arrivals[-1][0] <= at:
-            heappush(queue, arrivals.pop()[1:])
+        at = time.first_open(max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[0][0]))
+        if at is NEVER:
+            break
+        while arrivals and arrivals[0][0] <= at:
+            heappush(queue, heappop(arrivals)[1:])
         priority, index = heappop(queue)
         each = demands[index]
         if each.name in starts or at >= each.expiry:
             continue
-        if at <= each.latest:
+        if each.workloads and (turn := turns.take(each, at)) > at:
+            heappush(arrivals, (turn, priority, index))
+        elif at <= each.latest:
             starts[each.name] = at
             heapreplace(lanes, add_clamped(at, each.lane_time))
         elif too_late_last and priority is not Priority.TOO_LATE:
@@ -142,8 +92,29 @@ def earliest_starts(
     return starts
 
 
+class _WorkloadTurns:
+    """Lets the nodes of each workload start one after another, in the order in which they ask."""
+
+    def __init__(self, time: OpenTime, free: Sequence[FreeLane]) -> None:
+        self._reserved = {name: lane.at for lane in sorted(free) for name in lane.workloads}
+        self._time, self._promised, self._asked = time, dict(self._reserved), set[str]()
+
+    def take(self, node: Demand, at: datetime) -> datetime:
+        """Return when the node should ask again, or reserve its workloads and return ``at``."""
+        # Each waiting node gets a later time than the one before it. Otherwise all would ask at every turn.
+        taken = self._reserved if node.name in self._asked else self._promised
+        self._asked.add(node.name)
+        turn = self._time.first_open(max(at, *(taken.get(name, at) for name in node.workloads)))
+        end = add_clamped(turn, node.lane_time)
+        for name in node.workloads if turn <= node.latest else ():
+            self._promised[name] = max(end, self._promised.get(name, end))
+            if turn == at:
+                self._reserved[name] = end
+        return turn
+
+
 def latest_starts(
-    capacity: Capacity, demands: Sequence[Demand], reserve: timedelta = ZERO
+    time: OpenTime, parallelism: int, demands: Sequence[Demand], reserve: timedelta = ZERO
 ) -> dict[str, Slot]:
     """Return the latest start of each rotation that leaves enough time for the rotations behind it.
 
@@ -152,13 +123,13 @@ def latest_starts(
     """
     # Both collections hold the times from which a lane or a workload is taken. The heap of the lanes is
     # ordered by the distance from NEVER, so that the lane that is free the longest comes first.
-    lanes, workloads = [(ZERO, NEVER)] * len(capacity.lanes), dict[str, datetime]()
+    lanes, workloads = [(ZERO, NEVER)] * parallelism, dict[str, datetime]()
     slots = {}
     for each in reversed(demands):
         taken = lanes[0][1]
         for name in each.workloads:
             taken = min(taken, workloads.get(name, NEVER))
-        slot = capacity.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
+        slot = time.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
         if slot is not None:
             heapreplace(lanes, (NEVER - slot.start, slot.start))
             for name in each.workloads:

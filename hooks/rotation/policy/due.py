@@ -1,17 +1,10 @@
 """Decides when a NodeClaim becomes due for rotation, and in which order due NodeClaims are rotated.
 
-A NodeClaim becomes due when it is old enough, when it drifts, or when a user requests its rotation. A
-NodeClaim can also become due early, ahead of an exclusion (a period in which the policy forbids new
-rotations).
-
-:mod:`hooks.rotation.policy.schedule` computes the durations used here.
-:mod:`hooks.rotation.selection.candidates` checks all other conditions for rotating a NodeClaim.
+A NodeClaim is due when the timetable says so, when it drifts, or when a user requests its rotation.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from dataclasses import replace
 from datetime import datetime
 from typing import TypeAlias
 
@@ -20,56 +13,26 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy
-from hooks.rotation.policy.chances import (
-    EXCLUSION_LOOKAHEAD,
-    last_chances_begin_at,
-    merge_exclusions,
-)
+from hooks.rotation.policy.calendar import merge_exclusions
 from hooks.rotation.policy.schedule import (
-    Schedule,
     deadline,
-    lead_time,
     max_pre_pull_time,
-    max_rotation_time,
 )
-from hooks.rotation.policy.windows import Occurrence, is_continuous, next_opening, open_occurrence
+from hooks.rotation.policy.timetable import Timetable, last_start
+from hooks.rotation.policy.windows import is_continuous, next_opening, open_occurrence
 
 OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 
 
-def is_due(policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime) -> bool:
-    """Return whether the NodeClaim needs rotation, for a reason such as age, drift or a user's request."""
-    if is_requested(pool, claim) or (claim.drifted and rotates_for_drift(policy, pool)):
-        return True
-    # The NodeClaim must be older than, and not exactly at, the age at which the policy rotates nodes.
-    since = _due_by_age_at(policy, claim, schedule)
-    if since is not None and now > since:
-        return True
-    if not policy.exclusions:
-        return False
-    # The NodeClaim is also due if an upcoming exclusion leaves at most minRotationChances maintenance
-    # windows before the NodeClaim expires.
-    since = _due_by_exclusions_at(policy, claim, schedule, now)
-    return since is not None and since <= now
+def is_due(timetable: Timetable, claim: Claim, now: datetime) -> bool:
+    """Return whether the NodeClaim needs rotation, because of its age, drift or a user's request."""
+    drifted = claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
+    return drifted or is_due_without_drift(timetable, claim, now)
 
 
-def due_at(
-    policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
-) -> datetime | None:
-    """Return the time at which the NodeClaim becomes due for rotation, or None if no such time is known.
-
-    A time at or before ``now`` means that the NodeClaim is already due.
-    """
-    if is_requested(pool, claim) or (claim.drifted and rotates_for_drift(policy, pool)):
-        return now
-    # `by_age` is None if the NodeClaim never expires and the policy sets no explicit ageThreshold.
-    by_age = _due_by_age_at(policy, claim, schedule)
-    by_exclusions = (
-        _due_by_exclusions_at(policy, claim, schedule, now) if policy.exclusions else None
-    )
-    if by_age is None or by_exclusions is None:
-        return by_age
-    return min(by_age, by_exclusions)
+def is_due_without_drift(timetable: Timetable, claim: Claim, now: datetime) -> bool:
+    """Return whether the NodeClaim needs rotation because of its age or a user's request."""
+    return is_requested(timetable.pool, claim) or timetable.due_at(claim, now) <= now
 
 
 def rotates_for_drift(policy: Policy, pool: Pool) -> bool:
@@ -86,16 +49,6 @@ def is_requested(pool: Pool, claim: Claim) -> bool:
     """Return whether a user has requested the rotation of this NodeClaim."""
     cutoff = pool.due_before
     return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
-
-
-def is_due_only_to_drift(
-    policy: Policy, pool: Pool, claim: Claim, schedule: Schedule, now: datetime
-) -> bool:
-    """Return whether the NodeClaim has drifted and has no other reason, such as its age, to be rotated now.
-
-    Such NodeClaims are rotated after all others that need rotation.
-    """
-    return claim.drifted and not is_due(policy, pool, replace(claim, drifted=False), schedule, now)
 
 
 def order_key(claim: Claim) -> OrderKey:
@@ -133,64 +86,15 @@ def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:
     return next_opening(policy.windows, now) if current is None else current.end
 
 
-def _due_by_age_at(policy: Policy, claim: Claim, schedule: Schedule) -> datetime | None:
-    """Return the time at which the NodeClaim is old enough to be rotated, or None if it never will be."""
-    # An explicit ageThreshold applies even to NodeClaims that never expire.
-    if policy.age_threshold is not None:
-        return add_clamped(claim.created, policy.age_threshold)
-    # With ageThreshold: auto, count back from the NodeClaim's expiry.
-    expiry, lead = deadline(claim), lead_time(policy, schedule, claim)
-    return None if expiry is None or lead is None else add_clamped(expiry, -lead)
-
-
-def _due_by_exclusions_at(
-    policy: Policy, claim: Claim, schedule: Schedule, now: datetime
-) -> datetime | None:
-    """Return when the NodeClaim becomes due so that it can be rotated ahead of a no-rotation period.
-
-    Such a period (an entry of the policy's ``exclusions``) can block the last maintenance windows before the
-    NodeClaim expires. Return None if the NodeClaim needs no early rotation.
-    """
-    expiry = deadline(claim)
-    exclusion = None if expiry is None else _last_exclusion_before(policy, expiry)
-    if expiry is None or exclusion is None or exclusion.end <= now:
-        return None
-    max_duration = max_rotation_time(policy, claim.termination_grace_period)
-    latest_start = add_clamped(expiry, -max_duration)
-    # After the last exclusion, minRotationChances + 1 windows take at most that many window periods. A
-    # NodeClaim with more time than that has enough windows, so there is no need to count them.
-    ample_time = schedule.window_lead + 2 * schedule.period
-    if not schedule.continuous and (
-        latest_start - exclusion.end > ample_time or latest_start - now > EXCLUSION_LOOKAHEAD
-    ):
-        return None
-    # The NodeClaim is due when only minRotationChances unblocked windows are left. None means that this
-    # time has already come.
-    since = last_chances_begin_at(policy, now, latest_start, max_duration)
-    if since is None:
-        return now
-    # The rotation is early only if an exclusion is still active or ahead at that time.
-    return since if since < exclusion.end else None
-
-
-def _last_exclusion_before(policy: Policy, end: datetime) -> Occurrence | None:
-    """Return the policy's last exclusion (no-rotation period) that begins before ``end``, or None."""
-    excluded = merge_exclusions(policy.exclusions)
-    index = bisect_left(excluded, end, key=lambda span: span.start) - 1
-    return excluded[index] if index >= 0 else None
-
-
 def fallback_after(policy: Policy, claim: Claim) -> datetime | None:
     """Return the time after which too little time is left to be sure of a new node before the expiry.
 
     The result is None unless the policy enables ``surge.forcefulFallback`` and the NodeClaim expires.
     """
-    expiry = deadline(claim) if policy.fallback else None
-    if expiry is None:
+    if not policy.fallback or deadline(claim) is None:
         return None
     # The pre-pull is not counted, because it is never a reason to go without a new node.
-    longest = max_rotation_time(policy, claim.termination_grace_period)
-    return add_clamped(expiry, max_pre_pull_time(policy) - longest)
+    return add_clamped(last_start(policy, claim), max_pre_pull_time(policy))
 
 
 def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:

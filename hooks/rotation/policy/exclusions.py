@@ -1,135 +1,110 @@
-"""Warns when a policy's exclusions leave nodes too few maintenance windows in which to be rotated.
+"""Warns when a policy's exclusions leave nodes too few maintenance windows, or none at all.
 
-An exclusion is a period in which no rotation is allowed to start. Each node should get
-``minRotationChances`` windows between its creation and its expiry.
+The age at which nodes are rotated ignores exclusions. If they counted, a single holiday could make that age
+negative for the whole year.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
-from hooks.rotation.model.durations import add_clamped, format_human_duration, format_timestamp
-from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.chances import (
-    Chances,
-    merge_exclusions,
-    time_outside_exclusions,
-    usable_windows,
+from hooks.rotation.model.durations import (
+    NEVER,
+    add_clamped,
+    format_human_duration,
+    format_timestamp,
 )
-from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.calendar import calendar_of
+from hooks.rotation.policy.feasibility import has_short_lead
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.timetable import Timetable, last_start
 from hooks.rotation.policy.windows import HORIZON, Occurrence
 
-
-@dataclass(frozen=True, slots=True)
-class _Lifespan:
-    """The period from a node's creation to its expiry."""
-
-    begin: datetime
-    end: datetime
-    # The longest that the node's rotation can take.
-    max_duration: timedelta
-    # The NodeClaim's name. Empty for a hypothetical node that does not exist yet.
-    name: str = ""
+_HOUR: Final = timedelta(hours=1)
+_LONGEST_LIFE: Final = 10 * HORIZON
 
 
-# Exclusions need a separate check because the age at which nodes are rotated ignores exclusions. That age
-# is derived from the longest time between two windows. If exclusions counted toward that time, a single
-# holiday could make the age negative for the whole year.
 def exclusion_findings(
-    policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
+    timetable: Timetable, claims: Sequence[Claim], now: datetime
 ) -> Iterator[Finding]:
-    """Yield a warning if the policy's no-rotation periods (``exclusions``) leave a node too few windows."""
-    upcoming = tuple(span for span in merge_exclusions(policy.exclusions) if span.end > now)
-    if not upcoming:
-        return
-    lifespans = [
-        lifespan
-        for lifespan in (
-            *_existing_lifespans(policy, claims, schedule),
-            *_future_lifespans(policy, pool, upcoming, now),
-        )
-        if lifespan.end > now
-        and any(span.start < lifespan.end and span.end > lifespan.begin for span in upcoming)
+    """Yield the warnings about the exclusions that have not ended and begin within 54 weeks."""
+    horizon = add_clamped(now, HORIZON)
+    spans = [e for e in timetable.calendar.exclusions if now < e.end and e.start <= horizon]
+    if spans:
+        staying = [claim for claim in claims if not claim.deleting]
+        yield from _too_few_windows(timetable, staying, spans, now)
+        if texts := [text for e in spans if (text := _outlasts_nodes(timetable, staying, e, now))]:
+            yield warning(Code.EXCLUSION_OUTLASTS_NODES, max(texts)[1])
+
+
+def _too_few_windows(
+    timetable: Timetable, claims: Sequence[Claim], spans: Sequence[Occurrence], now: datetime
+) -> Iterator[Finding]:
+    policy, schedule = timetable.policy, timetable.schedule
+    # Nodes without a name stand for those that are created now, or when an exclusion begins.
+    future = [timetable.new_node(max(now, at)) for at in (now, *(span.start for span in spans))]
+    lives = [
+        (claim, end)
+        for claim in (*claims, *future)
+        if now < (end := deadline(claim) or NEVER) < timetable.calendar.end
+        and any(span.start < end and span.end > claim.created for span in spans)
+        and not has_short_lead(policy, schedule, claim)
     ]
-    if not lifespans:
-        return
-    timeline = usable_windows(
-        policy,
-        min(lifespan.begin for lifespan in lifespans),
-        max(lifespan.end for lifespan in lifespans),
-    )
+    since = min((claim.created for claim, _ in lives), default=now)
+    calendar = calendar_of(policy, since, schedule.max_rotation_time)
     affected = [
-        (count, lifespan)
-        for lifespan in lifespans
-        if (count := _count_chances(policy, schedule, timeline, lifespan)) < policy.chances
+        (count, claim.created, claim.name, end)
+        for claim, end in lives
+        if (count := calendar.count(claim.created, last_start(policy, claim))) < policy.chances
     ]
     if affected:
-        yield warning(Code.EXCLUSION_SHORTENS_LEAD, _message(policy, affected))
-
-
-def _existing_lifespans(
-    policy: Policy, claims: tuple[Claim, ...], schedule: Schedule
-) -> Iterator[_Lifespan]:
-    """Yield the period from creation to expiry of each existing NodeClaim.
-
-    Skip NodeClaims that are being deleted, never expire, or expire too soon to be guaranteed
-    ``minRotationChances`` maintenance windows.
-    """
-    for claim in claims:
-        lifetime = duration_or_none(claim.expire_after)
-        max_duration = max_rotation_time(policy, claim.termination_grace_period)
-        # A NodeClaim whose own expireAfter is too short gets a ShortLead warning anyway.
-        if claim.deleting or lifetime is None or lifetime <= schedule.window_lead + max_duration:
-            continue
-        yield _Lifespan(
-            claim.created, add_clamped(claim.created, lifetime), max_duration, claim.name
+        fewest, begin, _, end = min(affected)
+        names = sorted(name for _, _, name, _ in affected if name)
+        subject = f"NodeClaims {format_name_list(names)}" if names else "new nodes"
+        yield warning(
+            Code.EXCLUSION_SHORTENS_LEAD,
+            f"The policy's exclusions leave {subject} with fewer usable maintenance windows than "
+            f"minRotationChances ({policy.chances}) requires. At worst, a node that lives "
+            f"from {format_timestamp(begin)} to {format_timestamp(end)} has {fewest} "
+            "usable window(s). Shorten the exclusions, open a window between "
+            f"them, or raise expireAfter (now {format_human_duration(end - begin)}).",
         )
 
 
-def _future_lifespans(
-    policy: Policy, pool: Pool, upcoming: tuple[Occurrence, ...], now: datetime
-) -> Iterator[_Lifespan]:
-    """Yield the period from creation to expiry of sample nodes that the NodePool might create from now on.
-
-    One sample is created now, and one at the start of each ``upcoming`` no-rotation period in the next 54
-    weeks. Yield nothing if the NodePool's nodes never expire.
-    """
-    lifetime = duration_or_none(pool.expire_after)
-    if lifetime is None:
-        return
-    max_duration = max_rotation_time(policy, pool.termination_grace_period)
-    for begin in (now, *(span.start for span in upcoming)):
-        if now <= begin <= now + HORIZON:
-            yield _Lifespan(begin, add_clamped(begin, lifetime), max_duration)
-
-
-def _count_chances(
-    policy: Policy, schedule: Schedule, timeline: Chances, lifespan: _Lifespan
-) -> int:
-    """Return the number of maintenance windows in which a node can be rotated before the node expires."""
-    latest_start = add_clamped(lifespan.end, -lifespan.max_duration)
-    if schedule.continuous:
-        return (
-            time_outside_exclusions(policy.exclusions, lifespan.begin, latest_start)
-            // lifespan.max_duration
-        )
-    return timeline.count(lifespan.begin, latest_start)
-
-
-def _message(policy: Policy, affected: list[tuple[int, _Lifespan]]) -> str:
-    fewest, worst = min(affected, key=lambda entry: (entry[0], entry[1].begin, entry[1].name))
-    claim_names = sorted(entry.name for _, entry in affected if entry.name)
-    subject = f"NodeClaims {format_name_list(claim_names)}" if claim_names else "new nodes"
-    return (
-        f"The policy's exclusions leave {subject} with fewer usable maintenance windows than "
-        f"minRotationChances ({policy.chances}) requires. At worst, a node that lives "
-        f"from {format_timestamp(worst.begin)} to {format_timestamp(worst.end)} has {fewest} "
-        "usable window(s). Shorten the exclusions, open a window between "
-        f"them, or raise expireAfter (now {format_human_duration(worst.end - worst.begin)})."
+def _outlasts_nodes(
+    timetable: Timetable, claims: Sequence[Claim], span: Occurrence, now: datetime
+) -> tuple[timedelta, str] | None:
+    """Return the lifetime that would bridge the exclusion and a message, if nodes must expire before that."""
+    schedule, life = timetable.schedule, timetable.schedule.expire_after or timedelta.max
+    policy, since = timetable.policy, add_clamped(min(now, span.start), -HORIZON / 2)
+    opens, half_over = calendar_of(policy, since, schedule.max_rotation_time).last_window(
+        span.start
     )
+    reopens = timetable.calendar.first_open(span.end)
+    too_short = reopens - half_over + policy.ready_timeout >= life
+    too_late = timetable.calendar.first_open(now) >= span.end
+    if reopens - opens <= schedule.period or not (too_short or too_late):
+        return None
+    doomed = sorted(c.name for c in claims if now < (deadline(c) or NEVER) < reopens)
+    subject = f"NodeClaims {format_name_list(doomed)}" if doomed else "The NodePool's nodes"
+    subject += ", or the nodes that replace them," if doomed and not too_late else ""
+    needed, advice = reopens - opens + schedule.max_rotation_time, "Shorten the exclusion."
+    if too_short and needed < _LONGEST_LIFE:
+        advice = (
+            f"Nodes with an expireAfter of {needed // _HOUR + 2}h would outlive the exclusion (now "
+            f"{format_human_duration(life)}). A new value applies only to new nodes, so "
+        ) + (
+            "shorten the exclusion."
+            if too_late
+            else f"set it before {format_timestamp(opens if now < opens else span.start)}."
+        )
+    message = (
+        f"{subject} will expire without a rotation, during the exclusion from "
+        f"{format_timestamp(span.start)} to {format_timestamp(span.end)} or before the next window."
+    )
+    return (needed, f"{message} {advice}") if doomed or too_short else None

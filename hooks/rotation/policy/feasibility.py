@@ -76,7 +76,7 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
     lifetime, age = schedule.expire_after, schedule.age_threshold
     if lifetime is None or age is None:
         return
-    if policy.age_threshold is None and age <= ZERO:
+    if policy.is_auto and age <= ZERO:
         yield fatal(
             Code.A_NON_POSITIVE, _non_positive_age_message(policy, pool, schedule, lifetime)
         )
@@ -176,7 +176,15 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     """Yield warnings if the policy rotates nodes too young, or too close to their expiry."""
     lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
-    if age is not None and age < schedule.period:
+    if policy.by_calendar and lifetime is not None and schedule.windows_in_life < policy.chances:
+        needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
+        yield warning(
+            Code.TOO_FEW_WINDOWS,
+            f"With an expireAfter of {format_human_duration(lifetime)}, some nodes have only {chances} of "
+            f"the {policy.chances} maintenance windows that minRotationChances requires. A node without "
+            f"a window expires. Raise expireAfter above {needed}, or add windows.",
+        )
+    if not policy.by_calendar and age is not None and age < schedule.period:
         yield low_age_threshold_warning(
             policy, age, schedule.period, _recommended_expire_after(policy, schedule)
         )
@@ -237,7 +245,7 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
         return None
     needed = _required_lead_time(policy, schedule, claim)
     goal = f"the windows that minRotationChances ({policy.chances}) asks for"
-    consequence = "The node is rotated at the first opportunity, but may expire before then."
+    consequence = "The node may expire before it is rotated."
     advice = "add windows"
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
     for_one_window = _lifetime_for_one_window(policy, schedule, claim)
@@ -307,6 +315,8 @@ def _non_positive_age_message(
     feasible = -(-spare // period) - 1
     if 1 <= feasible < count:
         advice.append(f"lower minRotationChances to {feasible}")
+    if spare > ZERO and not schedule.continuous:
+        advice.append("set ageThreshold to calendar, which uses the windows that each node has")
     return (
         f"The expireAfter of NodePool {pool.name} ({format_human_duration(lifetime)}) is too "
         f"short for the maintenance windows. A node must live through {count} window(s) "

@@ -23,22 +23,22 @@ from hooks.rotation.policy.feasibility import (
 )
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.throughput import throughput_findings
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import window_figures
 
 
-def findings(
-    policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
-) -> tuple[Finding, ...]:
+def findings(timetable: Timetable, claims: tuple[Claim, ...], now: datetime) -> tuple[Finding, ...]:
     """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code."""
     # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
     # short_lead() instead.
+    policy, pool, schedule = timetable.policy, timetable.pool, timetable.schedule
     fatal = fatal_findings(policy, pool, schedule)
     result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
     # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
     if not fatal:
         result += warnings_of_age(policy, schedule)
-        result += throughput_findings(policy, pool, claims, schedule, now)
-        result += exclusion_findings(policy, pool, claims, schedule, now)
+        result += throughput_findings(timetable, claims, now)
+        result += exclusion_findings(timetable, claims, now)
     return tuple(sorted(result, key=finding_sort_key))
 
 

@@ -9,19 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final
 
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.capacity import Capacity, Demand, latest_starts
-from hooks.rotation.policy.chances import MIN_OPEN_TIME, open_periods
+from hooks.rotation.policy.calendar import MIN_OPEN_TIME, OpenTime, calendar_of
+from hooks.rotation.policy.capacity import Demand, latest_starts
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
-from hooks.rotation.policy.windows import HORIZON
-
-_LOOKAHEAD: Final = 2 * HORIZON
-"""The time beyond which a deadline is too far away to cause a last chance."""
+from hooks.rotation.policy.schedule import expected_rotation_time, max_rotation_time
+from hooks.rotation.policy.timetable import last_start
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,22 +41,21 @@ def last_chances(
     A time at or before ``now`` means that the node is on its last chance. Nodes without one are left out.
     ``rival`` is a less urgent NodeClaim that would otherwise take the last free lane now.
     """
-    horizon = add_clamped(now, _LOOKAHEAD)
-    waiting = [
-        (each, _demand(policy, each, expiry))
-        for each in sorted(queue, key=lambda each: order_key(each.claim))
-        if (expiry := deadline(each.claim)) is not None and expiry < horizon
+    calendar, waiting = calendar_of(policy, now), {each.claim.name: each for each in queue}
+    demands = [
+        Demand(each.claim.name, latest, time_in_lane(policy, each), workloads=each.workloads)
+        for each in sorted(waiting.values(), key=lambda each: order_key(each.claim))
+        if (latest := last_start(policy, each.claim)) < calendar.end
     ]
-    demands = [demand for _, demand in waiting]
     until = max((demand.latest for demand in demands), default=now)
-    periods = [p for p in open_periods(policy, now, until) if p.end - p.start >= MIN_OPEN_TIME]
-    slots = latest_starts(Capacity(periods, [now] * policy.parallelism), demands, MIN_OPEN_TIME)
+    periods = [p for p in calendar.between(now, until) if p.end - p.start >= MIN_OPEN_TIME]
+    slots = latest_starts(OpenTime(periods), policy.parallelism, demands, MIN_OPEN_TIME)
     begins = {}
-    for each, demand in reversed(waiting):
-        slot = slots.get(demand.name)
+    for demand in reversed(demands):
+        each, slot = waiting[demand.name], slots.get(demand.name)
         # Begin one rotation early, because another node may have just taken the lane.
         # A rotation that is about to take the last lane may even need as long as a rotation can.
-        margin = _time_in_lane(policy, Queued(rival or each.claim, blocked=rival is not None))
+        margin = time_in_lane(policy, Queued(rival or each.claim, blocked=rival is not None))
         # A node without a slot cannot be saved by waiting.
         begins[demand.name] = (
             now if slot is None else max(slot.period.start, add_clamped(slot.start, -margin))
@@ -77,16 +72,11 @@ def on_last_chance(
     )
 
 
-def _time_in_lane(policy: Policy, queued: Queued) -> timedelta:
+def time_in_lane(policy: Policy, queued: Queued) -> timedelta:
+    """Return how long the node's rotation keeps the next rotation in its lane from starting."""
     grace = queued.claim.termination_grace_period
     if not queued.blocked:
         return expected_rotation_time(policy, grace) + policy.cooldown_after
     afterwards = max(policy.cooldown_after, policy.safety.recovery_timeout)
     rotation_time = expected_rotation_time if queued.evictable else max_rotation_time
     return rotation_time(policy, grace) + afterwards
-
-
-def _demand(policy: Policy, queued: Queued, expiry: datetime) -> Demand:
-    claim = queued.claim
-    latest = add_clamped(expiry, -max_rotation_time(policy, claim.termination_grace_period))
-    return Demand(claim.name, latest, _time_in_lane(policy, queued), workloads=queued.workloads)

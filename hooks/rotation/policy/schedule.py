@@ -7,16 +7,17 @@ results.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import SECOND, ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed, ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.windows import window_figures
+from hooks.rotation.policy.windows import longest_wait, window_figures
 
 SYNC_MARGIN: Final = timedelta(minutes=2)
 """A margin added to the maximum duration of a rotation, for the time spent waiting between syncs."""
@@ -27,7 +28,7 @@ _DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
 DEFAULT_PROVISIONING_ESTIMATE: Final = timedelta(minutes=5)
 _DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
 _PRE_PULL_ESTIMATE: Final = timedelta(minutes=2)
-_MIN_START_INTERVAL: Final = timedelta(seconds=1)
+_WINDOW_COUNTS: Final = range(1, 2**17)
 _MAX_BACKOFF_DOUBLINGS: Final = 3
 _MAX_DURATION: Final = timedelta(days=365_000)
 
@@ -59,7 +60,7 @@ class Schedule:
     """The ``expireAfter`` of the NodePool's template, or None if it is ``Never``, unset or invalid."""
     # Negative if expireAfter is too short. None if nodes never expire and ageThreshold is auto.
     age_threshold: timedelta | None
-    """The age at which a node becomes due for rotation, or None if nodes are not rotated by age."""
+    """The youngest age at which a node is rotated, or None if nodes are not rotated by age."""
     chances: int | None
     """The number of maintenance windows that each node is guaranteed between becoming due and expiring.
 
@@ -70,6 +71,8 @@ class Schedule:
     # `capacity` is already multiplied by this number.
     lanes: int = 1
     """The maximum number of concurrent rotations in the NodePool."""
+    windows_in_life: int = 0
+    """Under ``ageThreshold: calendar``, the fewest usable windows that a node has in its whole life."""
 
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
@@ -80,12 +83,31 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     # is used only to estimate throughput.
     max_duration = max_rotation_time(policy, pool.termination_grace_period)
     expected_duration = expected_rotation_time(policy, pool.termination_grace_period)
-    start_interval = max(expected_duration + policy.cooldown_after, _MIN_START_INTERVAL)
+    start_interval = max(expected_duration + policy.cooldown_after, SECOND)
     expire_after = duration_or_none(pool.expire_after)
-    window_lead = multiply_duration(policy.chances, figures.period)
-    threshold = policy.age_threshold
-    if threshold is None and expire_after is not None:
-        threshold = expire_after - (window_lead + max_duration)
+
+    def wait_for(windows: int) -> timedelta:
+        if policy.by_calendar and figures.continuous:
+            return multiply_duration(windows + 1, max_duration)
+        exact = policy.by_calendar and longest_wait(policy.windows, now.toordinal(), windows)
+        return exact or multiply_duration(windows, figures.period)
+
+    window_lead, threshold, chances, in_life = (
+        wait_for(policy.chances),
+        policy.age_threshold,
+        None,
+        0,
+    )
+    if expire_after is not None:
+        usable = expire_after - max_duration
+        # A node cannot be due before it exists. A negative explicit threshold is rejected elsewhere.
+        age = max(usable - window_lead, ZERO) if threshold is None else threshold
+        threshold = usable - window_lead if policy.is_auto else age
+        if policy.by_calendar:
+            in_life = bisect_left(_WINDOW_COUNTS, usable, key=wait_for)
+            chances = min(in_life, policy.chances)
+        elif figures.period:
+            chances = (usable - age) // figures.period
     return Schedule(
         period=figures.period,
         shortest=figures.shortest,
@@ -97,9 +119,10 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         start_interval=start_interval,
         expire_after=expire_after,
         age_threshold=threshold,
-        chances=_guaranteed_windows(policy, expire_after, threshold, max_duration, figures.period),
+        chances=chances,
         capacity=-(-figures.shortest // start_interval) * policy.parallelism,
         lanes=policy.parallelism,
+        windows_in_life=in_life,
     )
 
 
@@ -162,22 +185,6 @@ def latest_optional_wait(policy: Policy, claim: Claim) -> datetime | None:
     return None if expiry is None else add_clamped(expiry, -drain - SYNC_MARGIN)
 
 
-def lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return how long before its expiry the NodeClaim becomes due for rotation.
-
-    Return None if the NodeClaim never expires.
-    """
-    # Use the NodeClaim's own expireAfter and terminationGracePeriod, not the NodePool's.
-    lifetime = duration_or_none(claim.expire_after)
-    if lifetime is None:
-        return None
-    if policy.age_threshold is not None:
-        return lifetime - policy.age_threshold
-    # Allow time for minRotationChances maintenance windows to open, and for the longest possible
-    # rotation.
-    return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
-
-
 def failure_pause(policy: Policy) -> timedelta:
     """Return how long a NodePool waits after a failed rotation before starting another rotation."""
     if policy.failure_pause is not None:
@@ -205,28 +212,6 @@ def duration_or_none(span: ParsedDuration) -> timedelta | None:
 def multiply_duration(count: int, span: timedelta) -> timedelta:
     """Return ``count`` times ``span``, limited to between zero and a thousand years to avoid an overflow."""
     return span * max(0, min(count, _MAX_DURATION // span)) if span > ZERO else ZERO
-
-
-def _guaranteed_windows(
-    policy: Policy,
-    expire_after: timedelta | None,
-    threshold: timedelta | None,
-    max_duration: timedelta,
-    period: timedelta,
-) -> int | None:
-    """Return the minimum number of maintenance windows between a node becoming due and the node expiring.
-
-    ``threshold`` is the age at which the node becomes due for rotation. Return None if nodes never expire
-    or no window ever opens.
-    """
-    if expire_after is None or threshold is None or period <= ZERO:
-        return None
-    # A node cannot be due before it exists, so a negative derived threshold counts as zero. A negative
-    # explicit threshold is rejected elsewhere.
-    age = threshold if policy.age_threshold is not None else max(threshold, ZERO)
-    # A window counts only if `max_duration` is left for the rotation. `period` is the longest time from
-    # one window's opening to the next.
-    return (expire_after - age - max_duration) // period
 
 
 def is_overdue(policy: Policy, started: datetime | Malformed | None, now: datetime) -> bool:

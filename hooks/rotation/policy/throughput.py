@@ -15,14 +15,13 @@ from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.ahead import count_rescued
 from hooks.rotation.policy.backlog import Backlog, backlog_of
-from hooks.rotation.policy.capacity import NEVER, Demand
+from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.schedule import Schedule, multiply_duration
-from hooks.rotation.policy.windows import DAY
+from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.windows import DAY, Occurrence
 
 _MAX_NODES: Final = 10**6
 """A cap on the node count taken from a NodePool's status, which can hold any number.
@@ -32,26 +31,26 @@ No real cluster has this many nodes.
 
 
 def throughput_findings(
-    policy: Policy, pool: Pool, claims: tuple[Claim, ...], schedule: Schedule, now: datetime
+    timetable: Timetable, claims: tuple[Claim, ...], now: datetime
 ) -> Iterator[Finding]:
     """Yield warnings if the maintenance windows cannot fit the rotations of all the NodePool's nodes.
 
     Call this only if the settings of the NodePool and its policy have no fatal error.
     """
-    yield from _check_average_rate(pool, claims, schedule)
+    yield from _check_average_rate(timetable, claims)
     if claims:
-        yield from _check_burst(backlog_of(policy, pool, claims, schedule, now), schedule)
-    yield from _check_window_gap(schedule)
+        yield from _check_burst(backlog_of(timetable, claims, now), timetable.schedule)
+    yield from _check_window_gap(timetable.schedule)
 
 
-def _check_average_rate(
-    pool: Pool, claims: tuple[Claim, ...], schedule: Schedule
-) -> Iterator[Finding]:
+def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iterator[Finding]:
     """Yield a warning if, on average, nodes need rotation faster than the maintenance windows allow."""
     count = sum(not claim.deleting for claim in claims)
     if not claims:
-        count = int(min(pool.used.get("nodes", 0), _MAX_NODES))
-    age = schedule.age_threshold
+        count = int(min(timetable.pool.used.get("nodes", 0), _MAX_NODES))
+    policy, schedule, age = timetable.policy, timetable.schedule, timetable.schedule.age_threshold
+    if schedule.windows_in_life and not schedule.continuous:
+        age = schedule.period * max(1, schedule.windows_in_life - policy.chances + 1)
     if age is None or age <= ZERO:
         return
     period = DAY if schedule.continuous else schedule.period
@@ -70,15 +69,15 @@ def _check_average_rate(
 
 def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
     """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time."""
-    policy, capacity, missed = backlog.policy, backlog.capacity, backlog.missed
+    policy, time, missed = backlog.timetable.policy, backlog.time, backlog.missed
     rescued = count_rescued(backlog)
     if policy.rotate_ahead:
         missed, rescued = missed[: len(missed) - rescued], 0
-    window_count = policy.chances if schedule.chances is None else schedule.chances
+    window_count = schedule.chances or policy.chances
     # Other findings cover the single node that has no window between becoming due and expiring.
     # Nor are the windows too full for a node that a freeze or a pause keeps from starting at all.
-    free = min(capacity.lanes)
-    crowded = [e for e in missed if (capacity.first_open(max(e.due, free)) or NEVER) <= e.latest]
+    free = min(backlog.lanes).at
+    crowded = [e for e in missed if time.first_open(max(e.due, free)) <= e.latest]
     advice = f" Set rotateAhead to true, which saves {rescued} of them." if rescued else ""
     if crowded and schedule.continuous:
         text = (
@@ -100,7 +99,7 @@ def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
             f"is open between the time they become due and their expiry.{advice}"
         )
     elif len(missed) > window_count * schedule.capacity:
-        frozen = isinstance(backlog.pool.freeze, datetime) and backlog.pool.freeze > backlog.now
+        frozen = isinstance(end := backlog.timetable.pool.freeze, datetime) and end > backlog.now
         text = (
             f"{len(missed)} NodeClaims have no usable maintenance window left before they expire. In "
             f"total, {len(missed)} will expire without a rotation. "
@@ -119,15 +118,17 @@ def _describe_full_windows(
     backlog: Backlog, schedule: Schedule, crowded: Sequence[Demand], missed: int, advice: str
 ) -> str:
     """Describe the maintenance window that is the last one for most of the ``crowded`` NodeClaims."""
-    policy, capacity = backlog.policy, backlog.capacity
-    numbers = Counter(capacity.count_opened_by(each.latest) for each in crowded)
-    number, late = numbers.most_common(1)[0]
-    size = sum(capacity.count_opened_by(each.latest) == number for each in backlog.at_stake)
-    window = capacity.periods[number - 1]
+    policy = backlog.timetable.policy
+
+    def last_windows(demands: Sequence[Demand]) -> Counter[Occurrence]:
+        return Counter(slot.period for e in demands if (slot := backlog.time.last_open(e.latest)))
+
+    window, late = last_windows(crowded).most_common(1)[0]
+    size = last_windows(backlog.at_stake)[window]
     fitting = -(-(window.end - window.start) // schedule.start_interval) * schedule.lanes
-    window_count = policy.chances if schedule.chances is None else schedule.chances
+    window_count = schedule.chances or policy.chances
     needed = max(-(-size // window_count), fitting + 1)
-    # With ageThreshold: auto, more windows make nodes due later, so that even more of them may expire.
+    # Without a fixed ageThreshold, more windows make nodes due later, so that even more of them may expire.
     more_windows = policy.rotate_ahead or policy.age_threshold is not None
     remedy = _capacity_advice(schedule, needed, more_windows=more_windows)
     if advice:

@@ -2,7 +2,7 @@
 
 An "occurrence" is one uninterrupted period in which a window is open. The results are in UTC.
 
-:mod:`hooks.rotation.policy.chances` subtracts the periods in which the policy forbids rotations.
+:mod:`hooks.rotation.policy.calendar` subtracts the periods in which the policy forbids rotations.
 :mod:`hooks.rotation.policy.schedule` derives the timing of rotations from the windows.
 """
 
@@ -10,10 +10,11 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
 from itertools import pairwise
+from operator import sub
 from typing import Final, TypeAlias
 
 from hooks.rotation.model.durations import ZERO
@@ -68,6 +69,7 @@ class WindowFigures:
     """The shortest time from one window's closing to the next opening, or zero if they never close."""
     continuous: bool = False
     """Whether the maintenance windows together are open all the time."""
+    openings: tuple[datetime, ...] = field(default=(), compare=False)
 
 
 def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occurrence, ...]:
@@ -132,6 +134,13 @@ def window_figures(windows: Windows, now: datetime) -> WindowFigures:
     return _cached_figures(windows, now.toordinal())
 
 
+@lru_cache(maxsize=1024)
+def longest_wait(windows: Windows, day: int, count: int) -> timedelta | None:
+    """Return the longest time in which ``count`` windows open, or None if fewer open in 54 weeks."""
+    starts = _cached_figures(windows, day).openings
+    return max(map(sub, starts[max(count, 0) :], starts), default=None)
+
+
 def _start(occurrence: Occurrence) -> datetime:
     return occurrence.start
 
@@ -146,12 +155,11 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
     if any(occurrence.start <= begin and occurrence.end >= finish for occurrence in timeline):
         return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, ZERO, continuous=True)
     upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
+    # A window that stays open for weeks counts as opening once a day.
+    openings = tuple(map(_start, split_long_occurrences(upcoming)))
     return WindowFigures(
-        # A window that stays open for weeks counts as opening once a day.
-        period=max(
-            (b.start - a.start for a, b in pairwise(split_long_occurrences(upcoming))),
-            default=HORIZON,
-        ),
+        openings=openings,
+        period=max(map(sub, openings[1:], openings), default=HORIZON),
         shortest=min((occurrence.end - occurrence.start for occurrence in upcoming), default=DAY),
         gap=min((b.start - a.end for a, b in pairwise(upcoming)), default=HORIZON),
     )

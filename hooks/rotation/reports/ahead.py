@@ -13,5 +13,5 @@ def why_early(view: View, at: datetime) -> str:
     governed, claim = view.governed, view.claim
     if governed is None or claim is None or not governed.policy.rotate_ahead:
         return ""
-    early = is_ahead(governed.policy, view.pool, claim, governed.schedule, at)
+    early = is_ahead(governed.situation.timetable, claim, at)
     return f" {AHEAD_EXPLANATION}" if early else ""

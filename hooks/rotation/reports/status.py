@@ -17,6 +17,7 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.reports.halted_condition import HaltedCondition, compute_halted_condition
@@ -170,7 +171,7 @@ def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> P
         return status
     schedule = compute_schedule(policy, pool, now)
     pool_findings = (
-        *findings(policy, pool, (), schedule, now),
+        *findings(Timetable(policy, pool, now), (), now),
         *unrotatable_findings(policy, pool),
     )
     return replace(

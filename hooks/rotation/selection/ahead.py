@@ -17,7 +17,7 @@ from hooks.rotation.model.reader import LIST_LIMIT, Reader
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import is_too_late
 from hooks.rotation.policy.capacity import Priority
-from hooks.rotation.policy.due import is_due, is_due_only_to_drift
+from hooks.rotation.policy.due import is_due, is_due_without_drift
 
 _RESERVE_CHECKS: Final = tuple(check for check in CLAIM_CHECKS if check.run is not claim_is_due)
 
@@ -27,7 +27,7 @@ def priority_of(situation: Situation, claim: Claim) -> Priority:
     policy, now = situation.policy, situation.now
     if is_too_late(policy, claim, now):
         return Priority.TOO_LATE
-    drifted = is_due_only_to_drift(policy, situation.pool, claim, situation.schedule, now)
+    drifted = claim.drifted and not is_due_without_drift(situation.timetable, claim, now)
     return (
         Priority.DRIFTED
         if drifted and not situation.ahead.is_due(claim.name, now)
@@ -38,9 +38,7 @@ def priority_of(situation: Situation, claim: Claim) -> Priority:
 def waits_before_it_is_due(situation: Situation, claim: Claim) -> bool:
     """Return whether a queued NodeClaim is not due yet. Other nodes' deadlines never force its drain."""
     policy = situation.policy
-    return policy.rotate_ahead and not is_due(
-        policy, situation.pool, claim, situation.schedule, situation.now
-    )
+    return policy.rotate_ahead and not is_due(situation.timetable, claim, situation.now)
 
 
 def without_opted_out_nodes(situation: Situation, reader: Reader, by: datetime) -> Situation:

@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections import Counter
 from datetime import datetime
 from functools import partial
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.start import claim_blocker
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.reasons import SkipReason
+from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.capacity import Priority
-from hooks.rotation.policy.due import OrderKey, due_at, is_due, order_key
+from hooks.rotation.policy.due import OrderKey, is_due, order_key
+from hooks.rotation.policy.timetable import backoff_end, last_start
 from hooks.rotation.selection.ahead import priority_of
 
-QueueKey: TypeAlias = tuple[Priority, OrderKey]
+QueueKey: TypeAlias = tuple[Priority, datetime, datetime, OrderKey]
 
 
 def is_eligible(situation: Situation, claim: Claim) -> bool:
@@ -27,35 +29,52 @@ def is_eligible(situation: Situation, claim: Claim) -> bool:
     return _blocker(situation, claim) is None
 
 
-def rotation_queue(situation: Situation) -> tuple[list[Claim], Counter[str], datetime | None]:
-    """Return the NodeClaims that are due for rotation, counts of the others, and when to look again.
+class Queue(NamedTuple):
+    """The NodeClaims that may be rotated now, and what is known about the others."""
 
-    The list starts with the most urgent NodeClaim. The counts are by the reason for skipping, such as being
-    too young. The time is when the next skipped NodeClaim becomes due or may be retried, or None if
-    unknown.
-    """
-    policy, pool, now = situation.policy, situation.pool, situation.now
-    skipped: Counter[str] = Counter()
-    times: list[datetime] = []
-    queue: list[Claim] = []
+    claims: list[Claim]
+    """The NodeClaims that pass the checks, most urgent first."""
+    skipped: Counter[str]
+    """The number of the other NodeClaims, by the reason for skipping them, such as being too young."""
+    next_change: datetime | None
+    """When the next of the other NodeClaims becomes due or may be retried, or None if that is unknown."""
+    waiting: list[tuple[Claim, StartBlocker]]
+    """The NodeClaims whose reason users should see, beginning with the one whose wait ends first."""
+
+
+def rotation_queue(situation: Situation) -> Queue:
+    """Return the NodeClaims that are due for rotation, and why the others are skipped."""
+    timetable, now = situation.timetable, situation.now
+    queue, skipped, times, waiting = [], Counter[str](), [], []
     for claim in situation.obs.claims:
         blocker = _blocker(situation, claim)
         if blocker is None:
             queue.append(claim)
             continue
         skipped[blocker.counted_as] += 1
+        if blocker.reason is not Reason.NO_CANDIDATE:
+            waiting.append((claim, blocker))
         young = blocker.skip is SkipReason.TOO_YOUNG
-        until = due_at(policy, pool, claim, situation.schedule, now) if young else blocker.until
-        if until is not None and until > now:
+        until = timetable.due_at(claim, now) if young else blocker.until
+        if until is not None and now < until < NEVER:
             times.append(until)
     queue.sort(key=partial(queue_key, situation))
+    waiting.sort(key=lambda each: (each[1].until or NEVER, each[0].name))
     times += filter(None, [situation.ahead.next_change(now)])
-    return queue, skipped, min(times, default=None)
+    return Queue(queue, skipped, min(times, default=None), waiting)
 
 
 def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     """Return the key by which the queue is sorted: by priority, and then the earliest expiry first."""
-    return priority_of(situation, claim), order_key(claim)
+    policy, order, failed_at = situation.policy, order_key(claim), claim.failed_at
+    urgent_by = NEVER if order[0] else situation.ahead.urgency.get(claim.name, order[1])
+    if not isinstance(failed_at, datetime) or situation.now >= backoff_end(policy, claim):
+        return priority_of(situation, claim), urgent_by, ALWAYS, order
+    # The last window has cut the back-off short. A node that fails again and again must not use up that
+    # window, so it lets the nodes with the same last window go first.
+    later = situation.timetable.calendar.next_usable(last_start(policy, claim))
+    urgent_by = add_clamped(later, situation.schedule.max_rotation_time - SECOND)
+    return priority_of(situation, claim), urgent_by, failed_at, order
 
 
 def _blocker(situation: Situation, claim: Claim) -> StartBlocker | None:
@@ -78,8 +97,7 @@ def near_deadline_hosts(situation: Situation, candidate: str) -> tuple[str, ...]
         if claim.name != candidate
         and claim.node_name
         and (
-            claim.name in situation.soon_ahead
-            or is_due(situation.policy, situation.pool, claim, situation.schedule, situation.now)
+            claim.name in situation.soon_ahead or is_due(situation.timetable, claim, situation.now)
         )
     )
     return tuple(claim.hostname or claim.node_name for claim in sorted(due, key=order_key))

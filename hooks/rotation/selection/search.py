@@ -22,6 +22,7 @@ from hooks.rotation.checks.start import (
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SkipCounts
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
@@ -57,6 +58,8 @@ class Selection:
     awaited: tuple[Claim, frozenset[str]] | None = None
     """The NodeClaim that waits for another NodePool's rotation, and the workloads on its Node, or None."""
     # Only the hook server sets the remaining fields.
+    waiting: Sequence[tuple[Claim, StartBlocker]] = ()
+    """The NodeClaims that did not enter the queue for a reason that users should see, such as a back-off."""
     census: SkipCounts = ()
     eligible: int | None = None
     """The number of NodeClaims that qualify for rotation, or None if no search took place."""
@@ -159,7 +162,12 @@ class Search(ABC):
 
         ``selected`` is the less urgent NodeClaim that is rotated otherwise, or None.
         """
-        situation, policy = self._situation, self._situation.policy
+        situation, policy, ahead = self._situation, self._situation.policy, self._situation.ahead
+        # The plan for rotateAhead also sees the slow drains of nodes that are not due yet.
+        for claim, why in blocked:
+            planned = claim.name in ahead.forced and ahead.is_due(claim.name, situation.now)
+            if planned and why.reason.traits.harm is Harm.REFUSED:
+                return claim
         # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
         queue = [
             Queued(claim, workloads=workloads[claim.name], evictable=why.reason.traits.evictable)

@@ -23,6 +23,7 @@ from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.candidates import rotation_queue
+from hooks.rotation.selection.loads import read_loads
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection
 
 MEMORY: Final = timedelta(seconds=60)
@@ -34,8 +35,11 @@ MAX_NODE_READS: Final = 100
 def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
     """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped."""
     obs = situation.obs
+    if loads := read_loads(situation, reader):
+        informed = replace(obs, examined={**obs.examined, **loads})
+        situation = Situation(informed, situation.policy, situation.still_drains)
     situation = without_opted_out_nodes(situation, reader, obs.now)
-    queue, census, next_change = rotation_queue(situation)
+    queue, census, next_change, waiting = rotation_queue(situation)
     search = _CachingSearch(situation, reader, census)
     found = search.run(queue, ignore)
     if found.partial:
@@ -52,7 +56,8 @@ def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
         found,
         census=tuple(sorted(census.items())),
         eligible=len(queue) - sum(result.is_opted_out for result in search.results.values()),
-        examined=remembered,
+        examined=remembered | loads,
+        waiting=waiting,
         next_change=next_change,
         ahead=situation.ahead,
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Container
 from dataclasses import replace
 from datetime import datetime
 
@@ -11,14 +11,14 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.node_checks import backoff_is_over, claim_is_idle, claim_is_ready
 from hooks.rotation.checks.pool_checks import cooldown_is_over, failure_pause_is_over
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.policy.capacity import NEVER, Capacity, Demand, earliest_starts
-from hooks.rotation.policy.chances import open_periods
-from hooks.rotation.policy.due import due_at, order_key
-from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.backlog import DemandBuilder
+from hooks.rotation.policy.calendar import OpenTime
+from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts
+from hooks.rotation.selection.candidates import queue_key
 
 
 class Turns:
@@ -28,8 +28,9 @@ class Turns:
         self._obs, self._situation, self._until = obs, situation, until
         self._claims = {claim.name: claim for claim in obs.claims}
         numbers = range(1, situation.policy.parallelism + 1)
-        lanes = [self._free_at(obs.pool.lane(number)) for number in numbers]
-        self._capacity = Capacity(open_periods(situation.policy, obs.now, until), lanes)
+        self._lanes = [FreeLane(self._free_at(obs.pool.lane(number))) for number in numbers]
+        self._time = OpenTime(situation.timetable.calendar.between(obs.now, until))
+        self._builder = DemandBuilder(situation.timetable, obs.now)
         self._paused_until = self._end_of(failure_pause_is_over(situation))
 
     def is_near(self, claim: Claim) -> bool:
@@ -38,8 +39,8 @@ class Turns:
         Rotations can be much faster than their estimate, so a long queue does not rule that out.
         """
         demand = self._demand(claim)
-        opening = None if demand is None else self._capacity.first_open(_first_due(demand))
-        return opening is not None and opening <= self._until and min(self._capacity.lanes) < NEVER
+        opening = NEVER if demand is None else self._time.first_open(_first_due(demand))
+        return opening <= self._until and min(self._lanes).at < NEVER
 
     def in_order(self, skipped: Container[str]) -> list[tuple[Claim, datetime]]:
         """Return the NodeClaims with their expected turns, earliest first.
@@ -47,14 +48,16 @@ class Turns:
         The NodeClaims named in ``skipped`` are left out, and delay no other NodeClaim.
         """
         demands = [demand for demand in self._demands if demand.name not in skipped]
-        starts = earliest_starts(self._capacity, demands, too_late_last=False)
+        starts = earliest_starts(self._time, self._lanes, demands, too_late_last=False)
         return [(self._claims[name], at) for name, at in starts.items() if at <= self._until]
 
     @lazy
     def _demands(self) -> list[Demand]:
-        claims = self._obs.claims if self._capacity.periods else ()
+        claims = self._obs.claims if self._time.periods else ()
         found = [demand for claim in claims if (demand := self._demand(claim)) is not None]
-        return sorted(found, key=lambda demand: order_key(self._claims[demand.name]))
+        return sorted(
+            found, key=lambda demand: queue_key(self._situation, self._claims[demand.name])[1:]
+        )
 
     def _demand(self, claim: Claim) -> Demand | None:
         """Return what the NodeClaim's rotation needs, or None if the rotation cannot start by ``until``."""
@@ -66,18 +69,11 @@ class Turns:
         ):
             return None
         allowed = max(self._paused_until, self._end_of(backoff_is_over(situation, claim)))
-        due, drift_due = (max(allowed, at) for at in self._due_times(claim))
+        own, early = self._builder.build(claim), situation.ahead.times.get(claim.name, NEVER)
+        due, drift_due = max(allowed, min(own.due, early)), max(allowed, own.drift_due)
         lane_time = situation.schedule.start_interval
-        demand = Demand(claim.name, NEVER, lane_time, due, deadline(claim) or NEVER, drift_due)
+        demand = Demand(claim.name, NEVER, lane_time, due, own.expiry, drift_due)
         return demand if _first_due(demand) <= self._until else None
-
-    def _due_times(self, claim: Claim) -> Iterator[datetime]:
-        """Yield when the NodeClaim is due without regard to drift, and then when it is due at all."""
-        situation = self._situation
-        early = situation.ahead.times.get(claim.name, NEVER)
-        for each in (replace(claim, drifted=False) if claim.drifted else claim, claim):
-            at = due_at(situation.policy, situation.pool, each, situation.schedule, situation.now)
-            yield min(at or NEVER, early)
 
     @lazy
     def _rotating(self) -> frozenset[str | None]:

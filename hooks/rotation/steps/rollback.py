@@ -14,14 +14,13 @@ from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_no
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
-from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
+from hooks.rotation.model.durations import format_go_duration, format_timestamp
 from hooks.rotation.model.images import PullProblem
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
-from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
 from hooks.rotation.reports.slow_surge import advise_on_rejection
@@ -339,7 +338,8 @@ def _placeholder_never_created(rotation: GovernedRotation) -> bool:
 def _failure_line(
     rotation: GovernedRotation, announce: EmitEvent, why: str, count: int, at: datetime
 ) -> LogLine:
-    until = add_clamped(at, backoff(rotation.policy, count))
+    failed = replace(rotation.claim, state=ClaimState.FAILED, failed_at=at, retry_count=count)
+    until = rotation.governed.situation.timetable.retry_at(failed)
     fields: tuple[tuple[str, LogValue], ...] = (
         ("why", why),
         ("retry", count),

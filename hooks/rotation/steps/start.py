@@ -150,13 +150,14 @@ def _will_give_way(rotation: GovernedRotation, rival: WorkloadReservation) -> bo
 
 def _selection_blocker(view: View, governed: Governed, selection: Selection) -> StartBlocker:
     """Return why the search for a NodeClaim to rotate found none, for example because none is due."""
-    if not selection.blocked:
+    skipped = selection.blocked or selection.waiting
+    if not skipped:
         stopped = governed.policy.rotate_drifted and has_drift_loop(view.pool)
         looping = stopped and any(claim.drifted for claim in view.obs.claims)
         return StartBlocker(Reason.DRIFT_LOOP if looping else Reason.NO_CANDIDATE)
     # Report the first blocked NodeClaim in rotation order, and the earliest time at which any block ends.
-    claim, blocker = selection.blocked[0]
-    until = min((other.until for _, other in selection.blocked if other.until), default=None)
+    claim, blocker = skipped[0]
+    until = min((other.until for _, other in skipped if other.until), default=None)
     why = blocker.detail or blocker.reason.traits.meaning
     return replace(blocker, until=until, detail=f"NodeClaim {claim.name}: {why}")
 
@@ -280,7 +281,7 @@ def _findings(view: View) -> tuple[Finding, ...]:
     governed = view.governed
     if governed is None:
         return ()
-    found = findings(governed.policy, view.pool, view.obs.claims, governed.schedule, view.now)
+    found = findings(governed.situation.timetable, view.obs.claims, view.now)
     # The user has nothing to fix if noderotation's own successor nodes use up the NodePool's limits.
     return tuple(
         finding

@@ -296,7 +296,7 @@ class _Verification:
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""
         governed = self._view.governed
-        queue = [] if governed is None else rotation_queue(governed.situation)[0]
+        queue = [] if governed is None else rotation_queue(governed.situation).claims
         waiting = (Queued(claim, blocked=False) for claim in queue)
         return bool(on_last_chance(self._policy, waiting, self._view.now))
 

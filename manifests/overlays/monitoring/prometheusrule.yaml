@@ -125,6 +125,23 @@ spec:
               reason=LastChance`.
             runbook_url: docs/runbook.md#noderotationlastchance
 
+        - alert: NodeRotationLastWindowMissed
+          expr: |
+            sum by (nodepool) (
+              increase(noderotation_windows_missed_total{last="true"}[1h]) > 0
+              or
+              (noderotation_windows_missed_total{last="true"} > 0 unless last_over_time(noderotation_windows_missed_total{last="true"}[15m] offset 1h))
+            ) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: A node of NodePool {{ $labels.nodepool }} has missed its last maintenance window.
+            description: >-
+              {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }} were not rotated in their last usable
+              maintenance window. Unless you add a window, Karpenter may expire them without a replacement node. To see the
+              nodes, their expiry and the reasons, run `kubectl get events -n default --field-selector reason=WindowMissed`.
+            runbook_url: docs/runbook.md#noderotationlastwindowmissed
+
         - alert: NodeRotationHealthUnknown
           expr: max by (nodepool) (noderotation_health_unknown) == 1
           for: 15m

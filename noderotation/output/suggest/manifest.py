@@ -53,7 +53,7 @@ def _settings(policy: Policy) -> Fields:
             for each in policy.exclusions
         ],
         "strategy": "Recreate" if policy.recreate else "Surge",
-        "ageThreshold": policy.age_threshold,
+        "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold,
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,
         "dryRun": policy.dry_run,

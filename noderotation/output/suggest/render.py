@@ -40,10 +40,14 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     hours = "the hours of your current policy"
     if draft.policy.windows == (DEFAULT_WINDOW,):
         hours = "the default hours"
-    comments = {"spec:": f"for {format_name_list([e.pool.name for e in draft.members], limit=8)}"}
+    comments = {
+        "metadata:": f"for {format_name_list([e.pool.name for e in draft.members], limit=8)}"
+    }
     comments["  jobs:"] = _jobs_caveat(draft)
+    savings = (suggestion.savings.get(each.pool.name) for each in draft.members)
+    comments["  ageThreshold:"] = " ".join(filter(None, savings))
     if suggestion.request.window is None:
-        comments["  maintenanceWindows:"] = f"{hours}; see --days, --start, --end, --timezone"
+        comments["spec:"] = f"{hours}; see --days, --start, --end, --timezone"
     for line in yaml_lines(manifest_of(draft.policy)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
@@ -207,5 +211,9 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "drainSeconds": slow.drain or ZERO,
             "failureRate": slow.failure_rate,
         },
-        "notes": [*filter(None, map(_jobs_caveat, suggestion.drafts)), *suggestion.notes],
+        "notes": [
+            *filter(None, map(_jobs_caveat, suggestion.drafts)),
+            *suggestion.savings.values(),
+            *suggestion.notes,
+        ],
     }

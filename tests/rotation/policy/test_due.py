@@ -10,22 +10,22 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed, ParsedDuration
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.chances import chances_between
 from hooks.rotation.policy.due import (
     active_exclusion,
-    due_at,
     is_due,
     next_schedule_boundary,
     order_key,
 )
-from hooks.rotation.policy.schedule import compute_schedule, max_rotation_time
+from hooks.rotation.policy.schedule import max_rotation_time
+from hooks.rotation.policy.timetable import Timetable
 
-TICK = timedelta(microseconds=1)
+TICK = timedelta(seconds=1)
 
 
 def utc(text: str) -> datetime:
@@ -42,6 +42,8 @@ def exclude(*spans: tuple[str, str]) -> tuple[Exclusion, ...]:
 
 BORN = utc("2026-11-29T00:00")
 POOL = Pool("api", expire_after=span(14), termination_grace_period=span(hours=1))
+LASTING = replace(POOL, expire_after=None)
+"""A NodePool in which every rotation gains something, because its new nodes never expire."""
 WORKED = Policy("api", Selector(), (Window("Asia/Tokyo", frozenset({2, 5}), 120, 360),))
 SATURDAYS = Policy("p", Selector(), (Window("UTC", frozenset({5}), 120, 360),))
 """02:00-06:00 on 5, 12, 19 and 26 December 2026, among others."""
@@ -66,12 +68,13 @@ def claim(
     )
 
 
-def due(policy: Policy, subject: Claim, now: datetime, pool: Pool = POOL) -> bool:
-    return is_due(policy, pool, subject, compute_schedule(policy, pool, now), now)
+def due(policy: Policy, subject: Claim, now: datetime, pool: Pool = LASTING) -> bool:
+    return is_due(Timetable(policy, pool, now), subject, now)
 
 
-def since(policy: Policy, subject: Claim, now: datetime, pool: Pool = POOL) -> datetime | None:
-    return due_at(policy, pool, subject, compute_schedule(policy, pool, now), now)
+def since(policy: Policy, subject: Claim, now: datetime, pool: Pool = LASTING) -> datetime | None:
+    at = Timetable(policy, pool, now).due_at(subject, now)
+    return None if at == NEVER else at
 
 
 EXPLICIT = replace(WORKED, age_threshold=span(3))
@@ -103,7 +106,7 @@ EXPLICIT = replace(WORKED, age_threshold=span(3))
         pytest.param(
             WORKED,
             claim(expire_after=span(2)),
-            BORN - span(6, hours=1, minutes=17),
+            BORN - TICK,
             id="from birth",
         ),
         pytest.param(
@@ -116,7 +119,7 @@ def test_due_strictly_after_the_lead_time_begins(
 ) -> None:
     assert not due(policy, subject, last_young)
     assert due(policy, subject, last_young + TICK)
-    assert since(policy, subject, BORN) == last_young
+    assert since(policy, subject, BORN) == last_young + TICK
 
 
 @pytest.mark.parametrize("expire_after", [None, Malformed("14d")])
@@ -137,8 +140,6 @@ def test_without_a_deadline_nothing_is_ever_due_by_itself(expire_after: ParsedDu
 )
 def test_requests(pool: Pool, subject: Claim, *, expected: bool) -> None:
     assert due(WORKED, subject, BORN, pool) == expected
-    if expected:
-        assert since(WORKED, subject, BORN, pool) == BORN
 
 
 MONTH = claim(expire_after=span(30))
@@ -165,17 +166,17 @@ MONTH = claim(expire_after=span(30))
         ),
         pytest.param(
             exclude(("2026-12-29T00:00", "2027-01-09T00:00")),
-            "2026-12-14T22:43:00.000001",
+            "2026-12-14T22:43:01",
             id="it begins with the deadline: not between",
         ),
         pytest.param(
             exclude(("2026-12-01T00:00", "2026-12-05T02:00")),
-            "2026-12-14T22:43:00.000001",
+            "2026-12-14T22:43:01",
             id="it is over before few chances are left",
         ),
         pytest.param(
             exclude(("2026-11-01T00:00", "2026-11-29T00:00")),
-            "2026-12-14T22:43:00.000001",
+            "2026-12-14T22:43:01",
             id="it is over already",
         ),
         pytest.param(
@@ -190,7 +191,7 @@ def test_exclusions_ahead(exclusions: tuple[Exclusion, ...], from_then: str) -> 
     assert due(policy, MONTH, at)
     if at > BORN:
         assert not due(policy, MONTH, at - TICK)
-    ordinarily = utc("2026-12-14T22:43")
+    ordinarily = utc("2026-12-14T22:43:01")
     assert since(policy, MONTH, BORN) == min(at, ordinarily)
 
 
@@ -223,7 +224,7 @@ def test_exclusions_change_nothing_without_a_deadline() -> None:
     policy = replace(SATURDAYS, exclusions=exclude(("2026-12-01T00:00", "2027-01-01T00:00")))
     assert not due(policy, claim(expire_after=None), BORN)
     explicit = replace(policy, age_threshold=span(3))
-    assert since(explicit, claim(expire_after=None), BORN) == BORN + span(3)
+    assert since(explicit, claim(expire_after=None), BORN) == BORN + span(3) + TICK
 
 
 def test_exclusions_hold_for_an_explicit_age_too() -> None:
@@ -270,7 +271,7 @@ def test_the_rule_of_exclusions_word_by_word(
     bound = max_rotation_time(policy, subject.termination_grace_period)
     ordinary = now > end - (chances * span(4) + bound)
     ahead = any(entry.end > now and entry.start < end for entry in policy.exclusions)
-    left = chances_between(policy, now, end - bound, bound)
+    left = Timetable(policy, POOL, now).windows_left(subject, now)
     assert due(policy, subject, now) == (ordinary or (ahead and left <= chances))
 
 

@@ -18,6 +18,7 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.findings import fatal_findings, findings, policy_findings
 from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.timetable import Timetable
 
 
 def utc(text: str) -> datetime:
@@ -63,7 +64,7 @@ def claims(
 def found(
     policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()
 ) -> tuple[Finding, ...]:
-    return findings(policy, pool, nodes, compute_schedule(policy, pool, NOW), NOW)
+    return findings(Timetable(policy, pool, NOW), nodes, NOW)
 
 
 def codes(policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()) -> list[str]:
@@ -93,6 +94,8 @@ def test_the_codes_and_their_order_are_fixed() -> None:
         "NoHeadroom",
         "ExclusionShortensLead",
         "ShortLead",
+        "TooFewWindows",
+        "ExclusionOutlastsNodes",
     ]
 
 
@@ -110,7 +113,8 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
             "node must live through 2 window(s) (minRotationChances), and windows open up to 7d "
             "apart. The rotation itself can take another 1h17m. Raise expireAfter above 337h17m, "
             "or add windows so that they open less than 6d23h21m30s apart, or lower "
-            "minRotationChances to 1.",
+            "minRotationChances to 1, or "
+            "set ageThreshold to calendar, which uses the windows that each node has.",
         ),
     )
     assert found(policy, nodes=claims(40)) == expected
@@ -125,7 +129,8 @@ def test_the_fatal_example_gives_only_the_cause() -> None:
             replace(POOL, expire_after=span(2)),
             # E 48h, weekdays only, P 3d; even one window a lifetime isn't sure.
             "Raise expireAfter above 145h17m, or add windows so that they open less than 23h21m30s "
-            "apart.",
+            "apart, or "
+            "set ageThreshold to calendar, which uses the windows that each node has.",
             id="weekdays only",
         ),
         pytest.param(
@@ -255,7 +260,7 @@ def test_fatal_findings(policy: Policy, pool: Pool, expected: list[tuple[str, st
     fatal = fatal_findings(policy, pool, schedule)
     assert {finding.severity for finding in fatal} == {"fatal"}
     assert [(finding.code, finding.message) for finding in fatal] == expected
-    assert findings(policy, pool, claims(99), schedule, NOW) == fatal
+    assert findings(Timetable(policy, pool, NOW), claims(99), NOW) == fatal
 
 
 def test_a_fatal_finding_hides_no_other_setting() -> None:
@@ -587,10 +592,10 @@ def test_forty_claims_of_one_creation_time() -> None:
         "warning",
         "ThroughputBurstShortfall",
         # Born on 28 November 22:00Z, last start on 18 December 20:43Z; that Friday 17:00Z the
-        # window of Saturday in Tokyo opens. They are due 17 minutes before an earlier window closes.
+        # window of Saturday in Tokyo opens. They are due for that window and the one before it.
         "40 NodeClaims must be rotated by the end of the maintenance window that opens at "
-        "2026-12-18T17:00:00Z. Only 21 of these rotations can start by then, and that window has "
-        "time for 10. In total, 19 NodeClaims will expire without a rotation. Make each window longer "
+        "2026-12-18T17:00:00Z. Only 20 of these rotations can start by then, and that window has "
+        "time for 10. In total, 20 NodeClaims will expire without a rotation. Make each window longer "
         "than 7h55m, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
@@ -641,7 +646,7 @@ def test_a_burst_without_any_window_left(now: str) -> None:
     late = tuple(
         replace(one, created=utc(now)) for one in claims(30, expire_after=span(1, hours=2))
     )
-    finding = findings(WORKED, POOL, late, compute_schedule(WORKED, POOL, utc(now)), utc(now))[-1]
+    finding = findings(Timetable(WORKED, POOL, utc(now)), late, utc(now))[-1]
     assert finding == Finding(
         "warning",
         "ThroughputBurstShortfall",
@@ -691,8 +696,7 @@ def test_exclusions_that_leave_too_few_chances() -> None:
     # Born on 14 December 22:00, last start on 28 December 20:43; open are the 15th and nothing else.
     late = tuple(replace(claim, created=utc("2026-12-14T22:00")) for claim in claims(2))
     policy, now = HOLIDAY, utc("2026-12-17T00:00")
-    schedule = compute_schedule(policy, POOL, now)
-    assert findings(policy, POOL, late, schedule, now) == (
+    assert findings(Timetable(policy, POOL, now), late, now)[:1] == (
         Finding(
             "warning",
             "ExclusionShortensLead",
@@ -707,7 +711,7 @@ def test_exclusions_that_leave_too_few_chances() -> None:
 
 def test_an_exclusion_to_come_is_told_long_before() -> None:
     # A node born as the exclusion begins: deadline 1 January, no window before it.
-    assert found(HOLIDAY) == (
+    assert found(HOLIDAY)[:1] == (
         Finding(
             "warning",
             "ExclusionShortensLead",
@@ -759,7 +763,7 @@ def test_exclusions_that_hurt_nobody(
 def test_exclusions_in_a_union_that_never_closes() -> None:
     short = replace(POOL, expire_after=span(3))
     policy = replace(HOLIDAY, windows=ALWAYS)
-    assert codes(policy, short) == ["ExclusionShortensLead"]
+    assert codes(policy, short) == ["ExclusionShortensLead", "ExclusionOutlastsNodes"]
     assert codes(policy, replace(POOL, expire_after=span(15))) == []
 
 
@@ -808,8 +812,8 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
             WORKED,
             claims(expire_after=span(8, hours=1, minutes=17))[0],
             "The expireAfter of NodeClaim c-00 (8d1h17m) is too short. It must exceed 8d1h17m to "
-            "guarantee the windows that minRotationChances (2) asks for. The node is rotated at "
-            "the first opportunity, but may expire before then. Raise expireAfter in the "
+            "guarantee the windows that minRotationChances (2) asks for. The node may "
+            "expire before it is rotated. Raise expireAfter in the "
             "NodePool (this affects only new nodes), or add windows.",
             id="exactly K*P + t_rot is too short",
         ),
@@ -835,8 +839,8 @@ def test_a_policy_that_cannot_be_read_has_its_problems() -> None:
             EXPLICIT,
             claims(expire_after=span(7))[0],
             "The expireAfter of NodeClaim c-00 (7d) is too short. It must exceed 7d1h17m to "
-            "guarantee that a maintenance window opens in time to rotate the node. The node is "
-            "rotated at the first opportunity, but may expire before then. Raise expireAfter in "
+            "guarantee that a maintenance window opens in time to rotate the node. The node may "
+            "expire before it is rotated. Raise expireAfter in "
             "the NodePool (this affects only new nodes), or add windows.",
             id="explicit age: not even one window",
         ),

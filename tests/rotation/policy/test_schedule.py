@@ -20,7 +20,6 @@ from hooks.rotation.policy.schedule import (
     deadline,
     expected_rotation_time,
     failure_pause,
-    lead_time,
     max_rotation_time,
 )
 
@@ -248,27 +247,6 @@ def test_a_short_ready_timeout_bounds_the_estimate() -> None:
 )
 def test_deadline(expire_after: ParsedDuration, expected: datetime | None) -> None:
     assert deadline(claim(expire_after)) == expected
-
-
-@pytest.mark.parametrize(
-    ("policy", "subject", "expected"),
-    [
-        pytest.param(POLICY, claim(), span(8, hours=1, minutes=17), id="K*P + t_rot"),
-        pytest.param(
-            POLICY,
-            claim(span(30), span(1)),
-            span(9, minutes=17),
-            id="its own grace, not the pool's",
-        ),
-        pytest.param(POLICY, claim(None), None, id="no deadline"),
-        pytest.param(
-            replace(POLICY, age_threshold=span(3)), claim(span(30)), span(27), id="E - A, its own E"
-        ),
-        pytest.param(replace(POLICY, age_threshold=span(3)), claim(None), None, id="A without E"),
-    ],
-)
-def test_lead_time(policy: Policy, subject: Claim, expected: timedelta | None) -> None:
-    assert lead_time(policy, WORKED, subject) == expected
 
 
 @pytest.mark.parametrize(

@@ -250,7 +250,8 @@ def test_a_policy_that_can_not_work_for_a_pool_of_its_own_is_invalid_and_names_i
         "The expireAfter of NodePool short (8d) is too short for the maintenance windows. A node "
         "must live through 2 window(s) (minRotationChances), and windows open up to 4d apart. "
         "The rotation itself can take another 1h17m. Raise expireAfter above 193h17m, or add "
-        "windows so that they open less than 3d23h21m30s apart, or lower minRotationChances to 1."
+        "windows so that they open less than 3d23h21m30s apart, or lower minRotationChances to 1, or "
+        "set ageThreshold to calendar, which uses the windows that each node has."
     )
 
 

@@ -7,14 +7,16 @@ for a fallback: each of them withdraws it.
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import timedelta
 from typing import NamedTuple, TypeAlias
 
 from tests.scenarios.catalogue.endings import FALLBACK, WITHOUT_A_SURGE
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import Shape
-from tests.scenarios.policies import exclusion
+from tests.scenarios.policies import ALWAYS_OPEN, exclusion, stamp
 from tests.scenarios.registry import scenario
 from tests.scenarios.stage import Stage
+from tests.scenarios.world import World
 
 Turn: TypeAlias = Callable[[RotationDriver], None]
 
@@ -207,3 +209,21 @@ def _nothing_starts(driver: RotationDriver) -> None:
     # On a node too many the next placeholder would be up before the gate can be shut.
     driver.dismiss_superfluous()
     driver.stays("nothing starts", driver.unanchored)
+
+
+@scenario(takes=150)
+def the_eve_of_an_exclusion(stage: Stage) -> None:
+    """In the last window before a long exclusion, each node is rotated once, and no successor is."""
+    world = World(stage, stage.name, Shape(stateful=0, stateless=2, lifetime="336h"))
+    world.create()
+    driver = RotationDriver(stage, world)
+    opens = (stage.now() + timedelta(seconds=61)).replace(second=0, microsecond=0)
+    closes = opens + timedelta(hours=4)
+    stage.pause((opens - stage.now()).total_seconds())
+    driver.govern(
+        maintenanceWindows=[ALWAYS_OPEN | {"start": f"{opens:%H:%M}", "end": f"{closes:%H:%M}"}],
+        exclusions=[{"start": stamp(closes), "end": stamp(closes + timedelta(days=20))}],
+    )
+    driver.finish()
+    stage.pause(15)
+    assert len(driver.rotations()) == world.size

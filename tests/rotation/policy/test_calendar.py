@@ -9,12 +9,7 @@ import pytest
 
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.chances import (
-    chances_between,
-    last_chances_begin_at,
-    merge_exclusions,
-    time_outside_exclusions,
-)
+from hooks.rotation.policy.calendar import calendar_of, merge_exclusions, time_outside
 from hooks.rotation.policy.windows import Occurrence
 
 
@@ -30,6 +25,10 @@ BOUND = timedelta(hours=1, minutes=17)
 SATURDAYS = Policy("p", Selector(), (Window("UTC", frozenset({5}), 120, 360),))
 """02:00-06:00 on 5, 12, 19 and 26 December 2026, among others."""
 ALWAYS = replace(SATURDAYS, windows=(Window("UTC", frozenset(range(7)), 0, 1440),))
+
+
+def chances_between(policy: Policy, after: datetime, until: datetime, bound: timedelta) -> int:
+    return calendar_of(policy, after, bound).count(after, until)
 
 
 def test_exclusions_are_merged_and_sorted() -> None:
@@ -80,8 +79,8 @@ def test_exclusions_are_merged_and_sorted() -> None:
             exclude(("2026-12-19T02:00:30", "2026-12-19T05:59:30")),
             "2026-11-30",
             "2026-12-28",
-            4,
-            id="two halves make a minute",
+            3,
+            id="two halves of a minute are no chance",
         ),
         pytest.param(
             exclude(("2026-12-19T04:00", "2026-12-20")),
@@ -99,8 +98,8 @@ def test_chances_of_windows(
     assert chances_between(policy, utc(after), utc(until), BOUND) == expected
 
 
-@pytest.mark.parametrize("weeks", [1, 53, 54, 55, 108, 200])
-def test_chances_are_counted_however_far_away_the_end_is(weeks: int) -> None:
+@pytest.mark.parametrize("weeks", [1, 53, 54, 55, 104])
+def test_chances_are_counted_for_two_years(weeks: int) -> None:
     mondays = replace(SATURDAYS, windows=(Window("UTC", frozenset({0}), 120, 360),))
     after = utc("2026-11-30T23:00")  # a Monday, its window is over
     until = utc("2026-11-30T02:01") + timedelta(weeks=weeks)
@@ -132,9 +131,9 @@ def test_chances_of_a_union_that_never_closes(
 
 def test_open_time() -> None:
     spans = exclude(("2026-11-30", "2026-12-01T01:00"), ("2026-12-01T03:00", "2026-12-01T04:00"))
-    assert time_outside_exclusions(spans, utc("2026-12-01"), utc("2026-12-01T05:00")) == timedelta(
-        hours=3
-    )
+    assert time_outside(
+        merge_exclusions(spans), utc("2026-12-01"), utc("2026-12-01T05:00")
+    ) == timedelta(hours=3)
 
 
 @pytest.mark.parametrize(
@@ -152,13 +151,13 @@ def test_open_time() -> None:
             # (K + 1) * t_rot = 3h51m: at that time three chances are left, after it two.
             ALWAYS,
             "2026-12-02T03:51",
-            "2026-12-02T00:00:00.000001",
+            "2026-12-02T00:00:01",
             id="never closed: open time counts",
         ),
         pytest.param(
             replace(ALWAYS, exclusions=exclude(("2026-12-02T00:00", "2026-12-02T10:00"))),
             "2026-12-02T12:51",
-            "2026-12-01T23:00:00.000001",
+            "2026-12-01T23:00:01",
             id="never closed: excluded time doesn't count",
         ),
         pytest.param(ALWAYS, "2026-11-30T03:00", None, id="never closed: from the start"),
@@ -167,5 +166,5 @@ def test_open_time() -> None:
 def test_from_when_on_few_chances_are_left(
     policy: Policy, until: str, expected: str | None
 ) -> None:
-    found = last_chances_begin_at(policy, utc("2026-11-30"), utc(until), BOUND)
-    assert found == (None if expected is None else utc(expected))
+    found = calendar_of(policy, utc("2026-11-30"), BOUND).few_left_from(utc(until), 2)
+    assert found <= utc("2026-11-30") if expected is None else found == utc(expected)

@@ -1,0 +1,145 @@
+"""Reports the nodes that were still due when a maintenance window closed.
+
+The start checks give the reason, as of the window's last second. The report therefore needs no stored state,
+and a hook server that has just started can make it too.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks import start
+from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.node_checks import claim_is_ready
+from hooks.rotation.context import View
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
+from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, SHORT_RESYNC_DELAY, Upkeep
+from hooks.rotation.model.durations import SECOND, format_timestamp
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.due import is_due, mode_for, order_key
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.reports.events import NOT_COUNTED, event_about, event_name, with_period
+
+LAST_WINDOW: Final = "last-window"
+"""The outcome of an Event about a node that has no usable window left."""
+REPORT_PERIOD: Final = timedelta(minutes=30)
+"""How long after its end a window is reported. Events last longer, so their names prevent a second count."""
+MAX_EVENTS: Final = 100
+"""The most nodes that are reported for one window. The most urgent ones come first."""
+MAX_NODE_READS: Final = 10
+_MAX_DETAIL: Final = 600
+_STOPPING_CHECKS: Final = tuple(c for c in start.POOL_CHECKS if c.reopens or not c.routine)
+
+
+def report_missed_windows(view: View) -> Upkeep:
+    """Return a ``WindowMissed`` Event for each node that is left over from a window that has just closed."""
+    governed = view.governed
+    if governed is None or governed.policy.dry_run:
+        return Upkeep()
+    closed = governed.situation.timetable.calendar.last_closing(view.now)
+    if view.now - closed > REPORT_PERIOD or closed <= governed.policy.created:
+        return Upkeep()
+    # A lane that no policy has sees every rotation in progress as that of another lane.
+    obs = replace(view.obs, now=closed - SECOND, lane_number=governed.policy.parallelism + 1)
+    then, reader = Situation(obs, governed.policy), view.reader.briefly()
+    then.timetable, reservations = governed.situation.timetable, Reservations(then, reader)
+    events, found, delay = [], dict[str, NodeCheckResult](), DEFAULT_RESYNC_DELAY
+    for claim in _left_over(view, then)[:MAX_EVENTS]:
+        key = _cache_key(claim, then)
+        if (known := view.obs.examined.get(key)) is None:
+            if len(found) == MAX_NODE_READS:
+                delay = SHORT_RESYNC_DELAY
+                break
+            mode = mode_for(then.policy, claim, then.now)
+            blocker = _blocker(Candidate(then, reader, reservations, claim, mode))
+            known = found[key] = NodeCheckResult(
+                blocker, keep_until=closed + REPORT_PERIOD + SECOND
+            )
+        events.append(_event(view, then, claim, known.blocker))
+    return Upkeep(events=tuple(events), resync_after=delay, examined=found)
+
+
+def _cache_key(claim: Claim, then: Situation) -> str:
+    return f"missed/{then.now}/{claim.uid}"
+
+
+def _left_over(view: View, then: Situation) -> list[Claim]:
+    """Return the NodeClaims that were due at the end of the window and still wait, most urgent first."""
+    # Neither a request nor drift has a time here, so only the first syncs can tell that it came in time.
+    at_once = view.now - then.now <= DEFAULT_RESYNC_DELAY
+    left = (
+        claim
+        for claim in view.obs.claims
+        if is_due(then.timetable, claim, then.now)
+        and not (claim.deleting or claim.name in then.claims_of_other_lanes)
+        and (
+            at_once
+            or then.timetable.due_at(claim, then.now) <= then.now
+            or _cache_key(claim, then) in view.obs.examined
+        )
+    )
+    return sorted(left, key=order_key)
+
+
+def _blocker(candidate: Candidate) -> StartBlocker | None:
+    then, claim = candidate.situation, candidate.claim
+    if blocker := start.pool_blocker(then, _STOPPING_CHECKS) or claim_is_ready(then, claim):
+        return blocker
+    if _is_in_window(then, claim.failed_at):
+        detail = (
+            f"Failed attempts: {claim.failed_attempts}. The RotationFailed Events give the causes"
+        )
+        return StartBlocker(Reason.ROTATION_FAILED, detail=detail)
+    try:
+        return (
+            start.claim_blocker(then, claim)
+            or start.candidate_blocker(candidate, start.CANDIDATE_CHECKS)
+            or start.pool_blocker(then)
+        )
+    except ReadError as error:
+        return StartBlocker(
+            Reason.HEALTH_UNKNOWN, detail=f"The Node cannot be read (error: {error})"
+        )
+
+
+def _is_in_window(then: Situation, at: object) -> bool:
+    """Return whether ``at`` is a time after the opening of the window that has just closed."""
+    return isinstance(at, datetime) and at >= then.timetable.calendar.last_window(then.now)[0]
+
+
+def _describe(then: Situation, blocker: StartBlocker | None) -> str:
+    if blocker is None:
+        lanes = then.pool.lanes
+        if any(e.anchor or e.verifying or _is_in_window(then, e.last_rotation_at) for e in lanes):
+            return "Reason: Queued. Other nodes of the NodePool were being rotated."
+        return "Reason: Unknown. Nothing blocks the node now. Check noderotation's log for that window."
+    if blocker.reason is Reason.NO_CANDIDATE:
+        return (
+            f"Reason: {blocker.counted_as}. Run `noderotation status {then.pool.name}` for details."
+        )
+    why = blocker.held_by.why if blocker.held_by else blocker.reason.traits.meaning
+    detail = blocker.detail[:_MAX_DETAIL] or f"No rotation started, because {why}"
+    return f"Reason: {blocker.reason}. {with_period(detail)}"
+
+
+def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | None) -> EmitEvent:
+    closed, expiry = then.now + SECOND, deadline(claim)
+    left = then.timetable.windows_left(claim, closed)
+    outlook = (
+        f"The node has {left} usable window(s) left, and expires at {format_timestamp(expiry)}."
+        if expiry
+        else "The node never expires."
+    )
+    note = (
+        f"NodeClaim {claim.name} was due, but was not rotated in the maintenance window that closed at "
+        f"{format_timestamp(closed)}. {outlook} {_describe(then, blocker)}"
+    )
+    name = event_name(claim.uid, names.WINDOW_MISSED, format_timestamp(closed))
+    outcome = LAST_WINDOW if expiry and not left else NOT_COUNTED
+    return event_about(claim, name, names.WINDOW_MISSED, note, view.now, outcome)

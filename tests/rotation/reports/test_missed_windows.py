@@ -1,0 +1,85 @@
+"""A window that closes on a due node is reported once, with the reason and the windows that are left."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NoReturn
+
+import pytest
+
+from forecast.model.fleet import Fleet
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.reconcile import decide
+from hooks.telemetry.metrics import Metrics
+from tests.forecast.dumps import KEPT, Object, at, budget, node, ours, pod, policy, pool
+from tests.rotation.test_ahead import observe, sync
+
+A = node("a", "40h")
+
+
+def notes(decision: Decision) -> list[str]:
+    return [event.note for event in decision.events if event.reason == "WindowMissed"]
+
+
+def refuse(*_: object) -> NoReturn:
+    raise ReadError("forbidden")
+
+
+@pytest.mark.parametrize(
+    ("world", "reason"),
+    [
+        ((pool(marks=ours(freeze=at("3h"))), A), "Frozen"),
+        ((pool(), A, pod("db", "a"), budget("db")), "DisruptionNotAllowed"),
+        ((pool(), node("a", "40h", marks=KEPT)), "optedOut"),
+        ((pool(), node("a", "40h", ready=False)), "notReady"),
+        (
+            (pool(), node("a", "40h", marks=ours(state="failed", failed_at=at("2h15m")))),
+            "RotationFailed",
+        ),
+        ((pool(marks=ours(last_rotation_at=at("2h58m"))), A), "Queued"),
+        ((pool(marks=ours(active_rotation="b")), A, node("b", "30h")), "Queued"),
+        ((pool(), A), "Unknown"),
+    ],
+)
+def test_the_reason_is_that_of_the_last_second(world: tuple[Object, ...], reason: str) -> None:
+    (note,) = notes(sync("3h", policy(), *world))
+    assert f"has 1 usable window(s) left, and expires at {at('40h')}. Reason: {reason}. " in note
+
+
+def test_nothing_is_reported_without_a_lost_window() -> None:
+    new = policy()
+    new["metadata"]["creationTimestamp"] = at("3h1m")
+    for after, *world in (
+        ("2h59m", policy(suspend=True), pool(), A),
+        ("3h31m", policy(), pool(), A),
+        ("3h", policy(dryRun=True), pool(), A),
+        ("3h2m", new, pool(), A),
+        ("3h", policy(ageThreshold="calendar"), pool(), node("a", "60h")),
+        ("3h", policy(exclusions=[{"start": at("0s"), "end": at("4h")}]), pool(), A),
+        ("3h5m", policy(), pool(marks=ours(due_before=at("3h4m"))), node("a", "300h")),
+    ):
+        assert notes(sync(after, *world)) == []
+
+
+def test_a_requested_node_is_reported_too() -> None:
+    requested = node("a", "300h")
+    requested["items"][0]["spec"]["expireAfter"] = "Never"
+    (note,) = notes(sync("3h", policy(), pool(marks=ours(due_before=at("0s"))), requested))
+    assert "The node never expires." in note
+
+
+def test_each_node_is_read_and_counted_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    obs, fleet = observe("3h", policy(), pool(), A, *(node(f"n{n}", "20h") for n in range(10)))
+    first = decide(obs, fleet)
+    assert (len(notes(first)), first.resync_after) == (10, SHORT_RESYNC_DELAY)
+    monkeypatch.setattr(Fleet, "node", refuse)
+    second = decide(replace(obs, now=obs.now + first.resync_after, examined=first.examined), fleet)
+    assert notes(second)[:10] == notes(first)
+    assert "(error: forbidden)" in notes(second)[10]
+    metrics, emitted = Metrics(), {event.name for event in first.events}
+    metrics.count("api", first, emitted)
+    metrics.count("api", second, {event.name for event in second.events} - emitted)
+    text = metrics.exposition().decode()
+    assert 'noderotation_windows_missed_total{last="true",nodepool="api"} 10.0' in text
+    assert 'noderotation_windows_missed_total{last="false",nodepool="api"} 1.0' in text
