@@ -78,7 +78,7 @@ class PoolModel:
         now = self.now
         # The result changes only with the date, so it is cached by date.
         if now.date() not in self._timetables:
-            self._timetables[now.date()] = Timetable(self.policy, self.pool, now)
+            self._timetables = {now.date(): Timetable(self.policy, self.pool, now)}
         return self._timetables[now.date()]
 
     def situation(self, lane: Lane | None = None) -> Situation:
