@@ -18,6 +18,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import backlog_of
+from hooks.rotation.policy.exclusions import DRIFT_CAVEAT
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.schedule import duration_or_none
@@ -42,6 +43,7 @@ class Change(NamedTuple):
     life: timedelta
     saving: float
     """The share of today's replacements that the change avoids."""
+    drifts: bool
 
     @property
     def sentences(self) -> str:
@@ -49,7 +51,7 @@ class Change(NamedTuple):
         return (
             f"To replace {self.saving:.0%} fewer nodes, {self.description}. Nodes then live "
             f"{format_life(self.life)} on average."
-        )
+        ) + (f" {DRIFT_CAVEAT}" if self.drifts else "")
 
 
 @dataclass(frozen=True)
@@ -82,6 +84,11 @@ class NodeLife:
             return None
         base = self.by_calendar.saving if self.by_calendar else 0
         helpful = [each for each in self._changes() if each.saving >= base + _LEAST_SAVING]
+        if not helpful:
+            # With very few windows, only a life that is longer by whole windows helps.
+            period = self.timetable.schedule.period
+            longer = filter(None, (self._longer_by(count * period) for count in (1, 2)))
+            return next((each for each in longer if each.saving >= base + _LEAST_SAVING), None)
         most = max((each.saving for each in helpful), default=0)
         # Of changes that help about equally, the first one gives up the least.
         return next((each for each in helpful if each.saving > most - _LEAST_SAVING), None)
@@ -89,8 +96,11 @@ class NodeLife:
     @lazy
     def longer_life(self) -> Change | None:
         """The few more hours of ``expireAfter`` with which a node reaches one more window, if allowed."""
+        return self._longer_by(ZERO)
+
+    def _longer_by(self, extra: timedelta) -> Change | None:
         pool, schedule = self.timetable.pool, self.timetable.schedule
-        extra = schedule.max_rotation_time + min(schedule.shortest, _MAX_WINDOW_SHARE)
+        extra += schedule.max_rotation_time + min(schedule.shortest, _MAX_WINDOW_SHARE)
         life = ceil((self.expire_after + extra) / _HOUR) * _HOUR
         drained = life + (duration_or_none(pool.termination_grace_period) or ZERO)
         if pool.auto_mode and drained > AUTO_MODE_MAX_LIFETIME:
@@ -129,7 +139,9 @@ class NodeLife:
             and self._misses(policy) > self._misses_today
         ):
             steps.append("set rotateAhead to true")
-        return Change(" and ".join(steps), life, 1 - self.average / life)
+        return Change(
+            " and ".join(steps), life, 1 - self.average / life, pool != self.timetable.pool
+        )
 
     @lazy
     def _misses_today(self) -> int:

@@ -87,7 +87,10 @@ class ComingWindow:
         """A phrase that counts the rotations in the window, and the due nodes that have to wait."""
         started = len(self.lives)
         waiting = sum(max(demand.due - demand.started, 0) for _, demand in self.pools)
-        text = counted(started, "rotation") if started else "no rotations"
+        excluded = all(demand.excluded and not demand.capacity for _, demand in self.pools)
+        text = (
+            counted(started, "rotation") if started else "excluded" if excluded else "no rotations"
+        )
         return f"{text}, {waiting:,} waiting" if waiting else text
 
     @property

@@ -48,7 +48,8 @@ CALENDAR = f"""\
   A node becomes due for rotation when it has 2 usable windows left. It expires when its age reaches 14d.
 {CAPACITY}
   Nodes live 7d on average, so they are replaced 2.0 times as often as with Karpenter alone.
-  To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average."""
+  To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average. \
+A new expireAfter drifts the existing nodes, so Karpenter may replace them at once."""
 AGES = (
     "  A node becomes due for rotation when its age reaches 5d22h43m. The node then has at least 2 windows "
     "for its rotation, and expires "

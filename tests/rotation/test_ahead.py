@@ -339,3 +339,9 @@ def test_pods_that_cannot_be_read_do_not_fail_the_sync(
     monkeypatch.setattr(Fleet, "pods_on", refuse)
     examined = sync("2h", AHEAD, pool(), *burst(6)).examined
     assert [each.keep_until for each in examined.values()] == [None] * cached
+
+
+def test_a_node_that_waits_for_a_slow_drain_delays_its_other_workloads_too() -> None:
+    rules = policy(rotateAhead=True, minRotationChances=1, surge={"parallelism": 3})
+    pods = (pod("db", "a", KEPT), pod("db", "b", KEPT), pod("web", "b"), pod("web", "c"))
+    assert week(rules, pool(), *burst(3), *pods)["missed"] == []

@@ -38,7 +38,7 @@ def checked(*objects: Object) -> Any:
     ("age", "expected"),
     [
         ("auto", ["11-04T03:18", "11-07T03:18", "11-18T02:00"]),
-        ("calendar", ["11-07T02:00", "11-18T02:00"]),
+        ("calendar", ["11-04T03:18", "11-18T02:00"]),
         ("200h", ["11-04T03:18", "11-07T03:18", "11-18T02:00"]),
     ],
 )
@@ -113,6 +113,7 @@ def test_a_misspelt_keyword_is_refused_with_a_hint() -> None:
         (on(["Sat"], **CALENDAR), "480h", 2.86, ["add Mon to maintenanceWindows[0].days"]),
         (on(DAYS, minRotationChances=3, **CALENDAR), "108h", 2.25, ["set minRotationChances to 2"]),
         (on(DAYS, "00:00-24:00", **CALENDAR), "336h", 1.02, []),
+        (on(["Sat"], **CALENDAR), "336h", 2, ["raise expireAfter to 510h"]),
         (on(DAYS), "Never", None, []),
     ],
 )
@@ -145,21 +146,42 @@ def test_plan_recommends_the_calendar_where_it_saves_a_tenth() -> None:
     assert advice not in run("plan", on(DAYS), pool(), nodes[0]).stdout
 
 
-def test_an_exclusion_that_is_longer_than_a_life_is_explained() -> None:
-    rules, nodes = on(TWICE, exclusions=days_off(7, 28), **CALENDAR), [node("a", "204h")]
+@pytest.mark.parametrize(("size", "life"), [(1, "603h"), (16, "675h")])
+def test_an_exclusion_that_is_longer_than_a_life_is_explained(size: int, life: str) -> None:
+    rules = on(TWICE, exclusions=days_off(7, 28), rotateAhead=True, **CALENDAR)
+    nodes = [node(f"n{n}", "204h") for n in range(size)]
     message = checked(rules, pool(), *nodes)["findings"][-1]["message"]
-    assert message.startswith("NodeClaims a, or the nodes that replace them, will expire")
-    assert "an expireAfter of 603h would outlive the exclusion" in message
-    assert planned(rules, pool(), *nodes, flags="--for 35d")["missed"]
-    assert planned(rules, pool(life="603h"), *nodes, flags="--for 35d")["missed"] == []
-    assert "Outlasts" not in run("check", rules, pool(life="603h"), *nodes).stdout
+    assert message.startswith("NodeClaims n0, ")
+    assert f"nodes need an expireAfter of {life}. Set that before 2026-11-0" in message
+    assert planned(rules, pool(), *nodes, flags="--for 40d")["missed"]
+    assert planned(rules, pool(life=life), *nodes, flags="--for 40d")["missed"] == []
+    assert "Outlasts" not in run("check", rules, pool(life=life), *nodes).stdout
+
+
+def test_no_life_is_advised_that_auto_mode_does_not_allow() -> None:
+    auto_mode = pool(life="500h")
+    auto_mode["spec"]["template"]["spec"]["nodeClassRef"]["group"] = "eks.amazonaws.com"
+    text = run("check", on(["Sat"], exclusions=days_off(7, 28), **CALENDAR), auto_mode).stdout
+    assert ("Auto Mode does not allow" in text, "raise expireAfter to" in text) == (True, False)
+
+
+def test_both_windows_before_an_exclusion_are_used() -> None:
+    nodes = [node(f"n{n}", "204h") for n in range(16)]
+    rules = on(TWICE, exclusions=days_off(7, 15), **CALENDAR)
+    assert planned(rules, pool(), *nodes, flags="--for 25d")["missed"] == []
+
+
+def test_one_late_rotation_bridges_an_exclusion_that_is_nearly_as_long_as_a_life() -> None:
+    rules = on(DAYS, "00:00-24:00", exclusions=[{"start": at("24h"), "end": at("359h30m")}])
+    plan = planned(rules, pool(), node("a", "204h"), flags="--for 16d")
+    assert (times(plan), plan["missed"]) == (["11-02T23:46", "11-16T23:30"], [])
 
 
 def test_an_exclusion_that_has_begun_names_only_the_nodes_that_expire_in_it() -> None:
     rules = on(DAYS, exclusions=days_off(-1, 5))
     message = checked(rules, pool(), node("a", "50h"), node("b", "200h"))["findings"][-1]["message"]
     assert message.startswith("NodeClaims a will expire")
-    assert message.endswith("Shorten the exclusion.")
+    assert message.endswith("Shorten or split the exclusion.")
 
 
 @pytest.mark.parametrize(
@@ -177,6 +199,11 @@ def test_plan_does_not_call_a_blocked_window_too_short(
 ) -> None:
     text = run("plan --for 2d", *world, node("a", "40h")).stdout
     assert (remark in text, "too short" in text) == (True, False)
+
+
+def test_the_page_calls_an_excluded_window_excluded() -> None:
+    page = run("plan --for 2d -o html", policy(exclusions=days_off(0, 1)), pool(), node("a", "40h"))
+    assert "excluded, 1 waiting" in page.stdout
 
 
 def failed(name: str, left: str, when: str) -> Object:
@@ -199,8 +226,9 @@ def test_status_shows_the_backoff_once_whether_or_not_the_window_is_open(hours: 
     assert "NoCandidate" not in text
 
 
-def test_a_node_that_keeps_failing_does_not_use_up_the_last_window_of_the_others() -> None:
-    nodes = (failed("a", "10h", "-1m"), node("b", "20h"), node("c", "40h"))
+@pytest.mark.parametrize("left", ["10h", "1h"])
+def test_a_node_that_keeps_failing_does_not_use_up_the_last_window_of_the_others(left: str) -> None:
+    nodes = (failed("a", left, "-1m"), node("b", "20h"), node("c", "40h"))
     assert (
         starts(planned(policy("00:10-03:00"), pool(), *nodes)) == "b 2 00:10, a 2 00:35, c 2 01:00"
     )

@@ -108,8 +108,8 @@ class Reason(StrEnum):
         "Excluded", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.NAME,
         warns=False, intended=True, timed=True, harm=None, event=None,
         meaning="a period in the RotationPolicy's spec.exclusions blocks rotations",
-        advice="Shorten the period in spec.exclusions, or use `noderotation rotate` to rotate the nodes"
-            " before that period begins.",
+        advice="Shorten the period in spec.exclusions, or rotate the nodes before that period begins."
+            " If new nodes expire too, raise expireAfter as `noderotation check` advises.",
     )
     COOLING_DOWN = Traits(
         "CoolingDown", Topic.POOL, OnDelete.STOP, Delay.QUEUE, Detail.SENTENCE,

@@ -26,12 +26,12 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import Backlog, time_to_delete
-from hooks.rotation.policy.calendar import OpenTime, Slot
+from hooks.rotation.policy.calendar import OpenTime, Slot, outside
 from hooks.rotation.policy.capacity import Demand, earliest_starts, latest_starts
 from hooks.rotation.policy.due import is_due_without_drift, mode_for
 from hooks.rotation.policy.schedule import deadline, failure_pause
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.windows import Occurrence
+from hooks.rotation.policy.windows import Occurrence, merge_periods
 
 SLOWDOWN: Final = 1.1
 """The margin assumes that every rotation may take this many times as long as expected."""
@@ -192,7 +192,9 @@ def _early_enough(
     rescued: set[str],
 ) -> dict[str, datetime]:
     """Return ``times``, brought forward to the last window from which a forward schedule saves the nodes."""
-    last = max(each.latest for each in backlog.missed if each.name in rescued)
+    # Saving a slow node can displace nodes that expire after it.
+    involved = rescued.union(backlog.contested)
+    last = max(each.latest for each in backlog.at_stake if each.name in involved)
     rivals = [each for each in backlog.at_stake if each.latest <= last and each.name in earliest]
     calendar = backlog.timetable.calendar
 
@@ -248,13 +250,20 @@ def _schedules_with_margin(
     """Return one schedule with a failed attempt in every window, and one in which all rotations are slow."""
     policy, lanes = backlog.timetable.policy, len(backlog.lanes)
     failure = policy.ready_timeout + failure_pause(policy)
+    # A last chance can come up to one slow drain later than planned, and other nodes may have to wait for it.
+    forced = (each for each in backlog.demands if each.name in backlog.forced)
+    taken = merge_periods(
+        Occurrence(e.earliest, add_clamped(e.earliest, 2 * e.lane_time)) for e in forced
+    )
     shortened = [
         Occurrence(each.start, each.end - min(failure, (each.end - each.start) / 2))
-        for each in backlog.time.periods
+        for period in backlog.time.periods
+        for each in outside(taken, period)
     ]
     hurried = [
         Demand(e.name, add_clamped(e.latest, -failure), e.lane_time, workloads=e.workloads)
         for e in demands
+        if e.name not in backlog.forced
     ]
     # Multiplying a duration by a float is slow, and most nodes have the same lane time.
     slowed = {time: time * SLOWDOWN for time in {each.lane_time for each in demands}}

@@ -90,9 +90,9 @@ class Calendar(OpenTime):
         return self._ends[index] if index >= 0 else ALWAYS
 
     def last_window(self, until: datetime) -> tuple[datetime, datetime]:
-        """Return when the last usable window opens, and when half of it is over. Both may be ALWAYS."""
+        """Return when the last usable window opens, and the last start in it. Both may be ALWAYS."""
         opens, slot = self._last_opening(until), self.last_open(until, MIN_OPEN_TIME)
-        return (ALWAYS, ALWAYS) if slot is None else (opens, opens + (slot.start - opens) / 2)
+        return (ALWAYS, ALWAYS) if slot is None else (opens, slot.start)
 
     def next_usable(self, until: datetime) -> datetime:
         """Return the earliest last start that has a later last window than ``until`` has."""
@@ -147,10 +147,10 @@ class _AlwaysOpen(Calendar):
         return self.few_left_from(until, 0)
 
 
-def calendar_of(policy: Policy, now: datetime, longest_rotation: timedelta = DAY) -> Calendar:
+def calendar_of(policy: Policy, now: datetime, stretch: timedelta = DAY) -> Calendar:
     """Return the policy's calendar for two years from ``now``, or for up to ten to cover the exclusions."""
     day = max(1, (now.toordinal() - 1) // _DAYS_OF_REUSE * _DAYS_OF_REUSE)
-    length = longest_rotation if is_continuous(policy.windows, now) else None
+    length = stretch if is_continuous(policy.windows, now) else None
     return _calendar(policy.windows, policy.exclusions, day, length)
 
 

@@ -105,8 +105,9 @@ class _WorkloadTurns:
         taken = self._reserved if node.name in self._asked else self._promised
         self._asked.add(node.name)
         turn = self._time.first_open(max(at, *(taken.get(name, at) for name in node.workloads)))
-        end = add_clamped(turn, node.lane_time)
-        for name in node.workloads if turn <= node.latest else ():
+        # A node whose turn comes too late still keeps others from overtaking it.
+        end = add_clamped(turn, node.lane_time) if turn <= node.latest else min(turn, node.expiry)
+        for name in node.workloads:
             self._promised[name] = max(end, self._promised.get(name, end))
             if turn == at:
                 self._reserved[name] = end

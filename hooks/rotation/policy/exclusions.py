@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
+from itertools import accumulate
+from math import ceil
+from operator import sub
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
@@ -19,14 +22,16 @@ from hooks.rotation.model.durations import (
 )
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.policy.calendar import calendar_of
-from hooks.rotation.policy.feasibility import has_short_lead
+from hooks.rotation.policy.calendar import Calendar, calendar_of
+from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME, has_short_lead
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable, last_start
 from hooks.rotation.policy.windows import HORIZON, Occurrence
 
 _HOUR: Final = timedelta(hours=1)
-_LONGEST_LIFE: Final = 10 * HORIZON
+DRIFT_CAVEAT: Final = (
+    "A new expireAfter drifts the existing nodes, so Karpenter may replace them at once."
+)
 
 
 def exclusion_findings(
@@ -56,7 +61,7 @@ def _too_few_windows(
         and not has_short_lead(policy, schedule, claim)
     ]
     since = min((claim.created for claim, _ in lives), default=now)
-    calendar = calendar_of(policy, since, schedule.max_rotation_time)
+    calendar = calendar_of(policy, since, schedule.stretch)
     affected = [
         (count, claim.created, claim.name, end)
         for claim, end in lives
@@ -79,32 +84,52 @@ def _too_few_windows(
 def _outlasts_nodes(
     timetable: Timetable, claims: Sequence[Claim], span: Occurrence, now: datetime
 ) -> tuple[timedelta, str] | None:
-    """Return the lifetime that would bridge the exclusion and a message, if nodes must expire before that."""
-    schedule, life = timetable.schedule, timetable.schedule.expire_after or timedelta.max
-    policy, since = timetable.policy, add_clamped(min(now, span.start), -HORIZON / 2)
-    opens, half_over = calendar_of(policy, since, schedule.max_rotation_time).last_window(
-        span.start
+    """Return the time without a window and a message, if nodes must expire in that time."""
+    policy, schedule = timetable.policy, timetable.schedule
+    calendar = calendar_of(
+        policy, add_clamped(min(now, span.start), -HORIZON / 2), schedule.stretch
     )
-    reopens = timetable.calendar.first_open(span.end)
-    too_short = reopens - half_over + policy.ready_timeout >= life
+    (opens, closes), reopens = calendar.last_window(span.start), calendar.first_open(span.end)
+    too_short = reopens - closes + policy.ready_timeout >= (schedule.expire_after or timedelta.max)
     too_late = timetable.calendar.first_open(now) >= span.end
     if reopens - opens <= schedule.period or not (too_short or too_late):
         return None
-    doomed = sorted(c.name for c in claims if now < (deadline(c) or NEVER) < reopens)
+    after = max(now, span.start) if too_late else now
+    doomed = sorted(c.name for c in claims if after < (deadline(c) or NEVER) < reopens)
     subject = f"NodeClaims {format_name_list(doomed)}" if doomed else "The NodePool's nodes"
     subject += ", or the nodes that replace them," if doomed and not too_late else ""
-    needed, advice = reopens - opens + schedule.max_rotation_time, "Shorten the exclusion."
-    if too_short and needed < _LONGEST_LIFE:
-        advice = (
-            f"Nodes with an expireAfter of {needed // _HOUR + 2}h would outlive the exclusion (now "
-            f"{format_human_duration(life)}). A new value applies only to new nodes, so "
-        ) + (
-            "shorten the exclusion."
-            if too_late
-            else f"set it before {format_timestamp(opens if now < opens else span.start)}."
-        )
     message = (
-        f"{subject} will expire without a rotation, during the exclusion from "
-        f"{format_timestamp(span.start)} to {format_timestamp(span.end)} or before the next window."
+        f"{subject} will expire without a rotation, during the exclusion from {format_timestamp(span.start)}"
+        f" to {format_timestamp(span.end)} or before the next window. Shorten or split the exclusion."
     )
-    return (needed, f"{message} {advice}") if doomed or too_short else None
+    if too_short and reopens - opens < 10 * HORIZON:
+        message += " " + _longer_life(timetable, calendar, span, len(claims), now)
+    return (reopens - opens, message) if doomed or too_short else None
+
+
+def _longer_life(
+    timetable: Timetable, calendar: Calendar, span: Occurrence, nodes: int, now: datetime
+) -> str:
+    """Return the advice on the ``expireAfter`` with which all nodes reach a window after the exclusion."""
+    schedule = timetable.schedule
+    length = schedule.stretch if schedule.continuous else schedule.shortest
+    # Nodes that share a workload may keep half of the lanes idle.
+    windows = max(
+        1, ceil(nodes / ceil(length / schedule.start_interval) / ceil(schedule.lanes / 2))
+    )
+    before = [
+        calendar.first_open(calendar.few_left_from(span.start, n)) for n in range(windows, 0, -1)
+    ]
+    after = accumulate(
+        before, lambda at, _: calendar.next_usable(at), initial=calendar.next_usable(span.end)
+    )
+    hours = (max(map(sub, after, before)) + schedule.max_rotation_time) // _HOUR + 2
+    text = f"To outlive it, nodes need an expireAfter of {hours}h"
+    if (
+        timetable.pool.auto_mode
+        and hours * _HOUR + schedule.max_rotation_time > AUTO_MODE_MAX_LIFETIME
+    ):
+        return f"{text}, which EKS Auto Mode does not allow."
+    text += ", and rotateAhead" if windows > 1 and not timetable.policy.rotate_ahead else ""
+    text += f". Set that before {format_timestamp(before[0])}" if now < before[0] else ""
+    return f"{text}. {DRIFT_CAVEAT}"

@@ -8,7 +8,7 @@ results.
 from __future__ import annotations
 
 from bisect import bisect_left
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -28,6 +28,7 @@ _DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
 DEFAULT_PROVISIONING_ESTIMATE: Final = timedelta(minutes=5)
 _DEFAULT_DRAIN_ESTIMATE: Final = timedelta(minutes=10)
 _PRE_PULL_ESTIMATE: Final = timedelta(minutes=2)
+_MAX_STRETCH: Final = timedelta(hours=4)
 _WINDOW_COUNTS: Final = range(1, 2**17)
 _MAX_BACKOFF_DOUBLINGS: Final = 3
 _MAX_DURATION: Final = timedelta(days=365_000)
@@ -73,6 +74,8 @@ class Schedule:
     """The maximum number of concurrent rotations in the NodePool."""
     windows_in_life: int = 0
     """Under ``ageThreshold: calendar``, the fewest usable windows that a node has in its whole life."""
+    stretch: timedelta = field(default=ZERO, compare=False)
+    """The open time that counts as one window if the windows never close."""
 
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
@@ -85,10 +88,11 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     expected_duration = expected_rotation_time(policy, pool.termination_grace_period)
     start_interval = max(expected_duration + policy.cooldown_after, SECOND)
     expire_after = duration_or_none(pool.expire_after)
+    stretch = min(max_duration, _MAX_STRETCH) if policy.by_calendar else max_duration
 
     def wait_for(windows: int) -> timedelta:
         if policy.by_calendar and figures.continuous:
-            return multiply_duration(windows + 1, max_duration)
+            return multiply_duration(windows + 1, stretch)
         exact = policy.by_calendar and longest_wait(policy.windows, now.toordinal(), windows)
         return exact or multiply_duration(windows, figures.period)
 
@@ -123,6 +127,7 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         capacity=-(-figures.shortest // start_interval) * policy.parallelism,
         lanes=policy.parallelism,
         windows_in_life=in_life,
+        stretch=stretch,
     )
 
 

@@ -126,7 +126,8 @@ def _describe_full_windows(
     window, late = last_windows(crowded).most_common(1)[0]
     size = last_windows(backlog.at_stake)[window]
     fitting = -(-(window.end - window.start) // schedule.start_interval) * schedule.lanes
-    window_count = schedule.chances or policy.chances
+    left = backlog.timetable.calendar.count(min(each.due for each in crowded), window.end)
+    window_count = max(1, min(left, schedule.chances or policy.chances))
     needed = max(-(-size // window_count), fitting + 1)
     # Without a fixed ageThreshold, more windows make nodes due later, so that even more of them may expire.
     more_windows = policy.rotate_ahead or policy.age_threshold is not None

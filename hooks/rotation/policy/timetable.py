@@ -15,7 +15,7 @@ from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.calendar import Calendar, calendar_of
+from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.schedule import (
     backoff,
     compute_schedule,
@@ -58,7 +58,7 @@ class Timetable:
     @lazy
     def calendar(self) -> Calendar:
         """The policy's usable maintenance windows."""
-        return calendar_of(self.policy, self._today, self.schedule.max_rotation_time)
+        return calendar_of(self.policy, self._today, self.schedule.stretch)
 
     def new_node(self, created: datetime) -> Claim:
         """Return a NodeClaim without a name, as the NodePool would create it at the given time."""
@@ -120,14 +120,15 @@ class Timetable:
         grown = calendar.window_over(claim.created)
         if life is None:
             return grown
+        (opens, closes), following = calendar.last_window(last), calendar.next_usable(last)
         # A successor that is created at this time expires just as the following window opens.
-        reaches = add_clamped(calendar.next_usable(last), -life)
-        opens, half_over = calendar.last_window(last)
-        # In its last window, a node waits a little if its successor would otherwise just miss that window.
+        reaches = add_clamped(following, -life)
+        # In its last window, a node waits if its successor would otherwise just miss that window.
         survives = add_clamped(reaches, self.policy.ready_timeout)
-        anyway = survives if opens < survives <= half_over else opens
+        anyway = survives if opens < survives <= closes else opens
         gains = add_clamped(reaches, self.schedule.max_rotation_time)
-        if self.policy.by_calendar:
-            # A gain that arises in the middle of a window is so small that it costs one more rotation.
+        # A gain that arises only in the middle of a window is so small that it tends to cost one more
+        # rotation. It is worth that price to a node that would otherwise expire in an exclusion.
+        if self.policy.by_calendar and following - opens <= self.schedule.period + MIN_OPEN_TIME:
             gains = calendar.window_over(add_clamped(gains, -SECOND))
         return max(grown, min(gains, anyway))

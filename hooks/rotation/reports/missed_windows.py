@@ -17,11 +17,12 @@ from hooks.rotation.checks.node_checks import claim_is_ready
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, SHORT_RESYNC_DELAY, Upkeep
-from hooks.rotation.model.durations import SECOND, format_timestamp
+from hooks.rotation.model.durations import NEVER, SECOND, format_timestamp
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.backlog import time_to_delete
 from hooks.rotation.policy.due import is_due, mode_for, order_key
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import NOT_COUNTED, event_about, event_name, with_period
@@ -45,7 +46,7 @@ def report_missed_windows(view: View) -> Upkeep:
     closed = governed.situation.timetable.calendar.last_closing(view.now)
     if view.now - closed > REPORT_PERIOD or closed <= governed.policy.created:
         return Upkeep()
-    # A lane that no policy has sees every rotation in progress as that of another lane.
+    # In a lane that the policy does not have, every rotation in progress counts as that of another lane.
     obs = replace(view.obs, now=closed - SECOND, lane_number=governed.policy.parallelism + 1)
     then, reader = Situation(obs, governed.policy), view.reader.briefly()
     then.timetable, reservations = governed.situation.timetable, Reservations(then, reader)
@@ -72,11 +73,15 @@ def _cache_key(claim: Claim, then: Situation) -> str:
 def _left_over(view: View, then: Situation) -> list[Claim]:
     """Return the NodeClaims that were due at the end of the window and still wait, most urgent first."""
     # Neither a request nor drift has a time here, so only the first syncs can tell that it came in time.
-    at_once = view.now - then.now <= DEFAULT_RESYNC_DELAY
+    since_then = (
+        isinstance(cutoff := view.pool.due_before, datetime) and then.now < cutoff <= view.now
+    )
+    at_once = view.now - then.now <= DEFAULT_RESYNC_DELAY and not since_then
     left = (
         claim
         for claim in view.obs.claims
         if is_due(then.timetable, claim, then.now)
+        and claim.created <= then.now
         and not (claim.deleting or claim.name in then.claims_of_other_lanes)
         and (
             at_once
@@ -130,7 +135,8 @@ def _describe(then: Situation, blocker: StartBlocker | None) -> str:
 
 def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | None) -> EmitEvent:
     closed, expiry = then.now + SECOND, deadline(claim)
-    left = then.timetable.windows_left(claim, closed)
+    # A window after the last start still saves the node if the rotation takes its usual time.
+    left = then.timetable.calendar.count(closed, (expiry or NEVER) - time_to_delete(then.policy))
     outlook = (
         f"The node has {left} usable window(s) left, and expires at {format_timestamp(expiry)}."
         if expiry

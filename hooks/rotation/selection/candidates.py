@@ -72,7 +72,9 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
         return priority_of(situation, claim), urgent_by, ALWAYS, order
     # The last window has cut the back-off short. A node that fails again and again must not use up that
     # window, so it lets the nodes with the same last window go first.
-    later = situation.timetable.calendar.next_usable(last_start(policy, claim))
+    calendar = situation.timetable.calendar
+    tried = max(last_start(policy, claim), calendar.first_open(situation.timetable.retry_at(claim)))
+    later = calendar.next_usable(calendar.window_over(tried))
     urgent_by = add_clamped(later, situation.schedule.max_rotation_time - SECOND)
     return priority_of(situation, claim), urgent_by, failed_at, order
 

@@ -635,7 +635,7 @@ def test_a_burst_with_fewer_windows_left_than_k() -> None:
         "21 NodeClaims must be rotated by the end of the maintenance window that opens at "
         "2026-12-01T17:00:00Z. Only 10 of these rotations can start by then, and that window has "
         "time for 10. In total, 11 NodeClaims will expire without a rotation. Make each window longer "
-        "than 4h10m, or shorten cooldownAfter. You can also rotate some nodes "
+        "than 8h20m, or shorten cooldownAfter. You can also rotate some nodes "
         "earlier with `noderotation rotate`.",
     )
 

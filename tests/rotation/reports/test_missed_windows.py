@@ -57,9 +57,15 @@ def test_nothing_is_reported_without_a_lost_window() -> None:
         ("3h2m", new, pool(), A),
         ("3h", policy(ageThreshold="calendar"), pool(), node("a", "60h")),
         ("3h", policy(exclusions=[{"start": at("0s"), "end": at("4h")}]), pool(), A),
+        ("3h30s", policy(), pool(marks=ours(due_before=at("3h20s"))), node("a", "300h")),
         ("3h5m", policy(), pool(marks=ours(due_before=at("3h4m"))), node("a", "300h")),
     ):
         assert notes(sync(after, *world)) == []
+
+
+def test_a_window_that_still_saves_the_node_counts_even_after_the_last_start() -> None:
+    (note,) = notes(sync("3h", policy(), pool(), node("a", "40h", grace="24h")))
+    assert "has 1 usable window(s) left" in note
 
 
 def test_a_requested_node_is_reported_too() -> None:

@@ -57,7 +57,7 @@ def it_expires_while_failed(stage: Stage) -> None:
     (claim,) = driver.originals
     driver.world.live_for("720h")
     driver.world.register_after("60m")
-    driver.govern(surge={"retryBackoff": "1h"})
+    driver.govern(surge={"retryBackoff": "1h", "failurePause": "1h"})
     driver.ask()
     driver.launched()
     assert stage.command("abort", driver.pool).status == 0

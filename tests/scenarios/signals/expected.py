@@ -41,7 +41,7 @@ MOMENTS = [
     ),
     Moment(
         "it has failed",
-        {"window_active": 1.0, "retry_count": 1.0, "reason": "NoCandidate"},
+        {"window_active": 1.0, "retry_count": 1.0, "reason": "BackingOff"},
         "True Accepted, pools 1/0, window open, Idle",
     ),
     Moment(

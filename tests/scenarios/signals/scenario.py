@@ -135,7 +135,7 @@ class Signals:
         driver = self.driver
         (claim,) = driver.originals
         failed = driver.state("failed", claim)
-        self._comes("it has failed", {"retry_count": 1.0, "reason": "NoCandidate"})
+        self._comes("it has failed", {"retry_count": 1.0, "reason": "BackingOff"})
         driver.world.register_after("0s")
         driver.state("pending", claim, after=failed.revision)
         self._finish(claim)
