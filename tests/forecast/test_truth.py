@@ -20,7 +20,7 @@ from hooks.rotation.checks.simultaneous_starts import TURN_DELAY
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.policy.due import fallback_after
 from tests.scenarios.embedded_stage import EmbeddedStage
-from tests.scenarios.foreseen import Start, foresee, grow, happened, planned
+from tests.scenarios.foreseen import foresee, grow, happened, planned
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
@@ -160,19 +160,27 @@ def test_nodes_that_expire_together_are_saved_by_rotating_ahead(
     assert sum("(rotateAhead)" in note for note in notes) == len(early)
 
 
-def is_close_call(made: Plan, start: Start, real: datetime, number: int) -> bool:
+def is_close_call(made: Plan, real: datetime, number: int) -> bool:
     """Return whether the controller's delays explain that the rotation with this number differs.
 
-    Some rotation must have started within those delays of the planned time. Just as near to that time, but
-    not at it, the planned node must become due or reach the time for a forceful fallback.
+    The plan must have an attempt within those delays of the real start. Just as near to that attempt, its
+    node must become due, or reach the last time for a surge or for a successor before its expiry.
     """
-    life = next(each for each in made.lives if each.claim.name == start.claim)
-    rules = next(each.policy for each in made.pools if each.pool.name == life.claim.pool)
-    edges = filter(None, (life.due, fallback_after(rules, life.claim) if rules else None))
     delay = number * CONTROLLER_DELAY
-    return abs(real - start.at) <= delay and any(
-        timedelta() < abs(e - start.at) <= delay for e in edges
-    )
+    for pool in made.pools:
+        assert pool.policy is not None
+        surge = made.assumed.surge_time(pool.policy)
+        for life in pool.lives:
+            for start in (each.start for each in life.attempts if abs(each.start - real) <= delay):
+                edges = (
+                    # Every node that finds a free lane starts at its due time, which is no close call.
+                    life.due if life.due != start else None,
+                    fallback_after(pool.policy, life.claim),
+                    life.deadline - surge if life.deadline else None,
+                )
+                if any(edge and abs(edge - start) <= delay for edge in edges):
+                    return True
+    return False
 
 
 def window(opens: datetime, minutes: int) -> Object:
@@ -268,8 +276,8 @@ def compare(stage: EmbeddedStage, worlds: list[World], assumed: Assumptions) -> 
     ] == []
     if told != real:
         # Later differences follow from the first one.
-        assert same < min(len(plan), len(truth)), timetables
-        assert is_close_call(made, plan[same], truth[same].at, same + 1), timetables
+        assert same < len(truth), timetables
+        assert is_close_call(made, truth[same].at, same + 1), timetables
         return made
     missed = {life.claim.name for life in made.lives if life.missed}
     assert missed & today == (gone & today) - {one.claim for one in truth}

@@ -23,6 +23,7 @@ from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
+from tests.forecast import test_timetable_pools as random_pools
 from tests.forecast.dumps import (
     KEPT,
     NOW,
@@ -345,3 +346,13 @@ def test_a_node_that_waits_for_a_slow_drain_delays_its_other_workloads_too() -> 
     rules = policy(rotateAhead=True, minRotationChances=1, surge={"parallelism": 3})
     pods = (pod("db", "a", KEPT), pod("db", "b", KEPT), pod("web", "b"), pod("web", "c"))
     assert week(rules, pool(), *burst(3), *pods)["missed"] == []
+
+
+def test_a_new_node_is_soon_read_again() -> None:
+    (load,) = sync("2h", AHEAD, pool(), node("a", "21h58m", life="20h")).examined.values()
+    assert load.keep_until == NOW + parse_duration("2h2m")
+
+
+@pytest.mark.parametrize("seed", [158, 225, 773, 863])
+def test_pools_in_which_the_backward_schedule_alone_starts_too_late(seed: int) -> None:
+    random_pools.test_with_rotate_ahead_only_the_unavoidable_nodes_expire(seed)

@@ -224,8 +224,8 @@ MORE_MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/policy/due.py",
-                "timetable.due_at(claim, now) <= now\n",
-                "timetable.due_at(claim, now).year < 9999\n",
+                "timetable.due_at(claim, now) <= now or",
+                "timetable.due_at(claim, now).year < 9999 or",
             ),
         ),
     ),

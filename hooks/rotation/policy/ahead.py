@@ -165,7 +165,8 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
             # A successor that needed its rotation by the same time as the node would only take its place.
             later = calendar.first_open(add_clamped(last.start, each.lane_time))
             # If the wait for the next window outlasts several lives, it is enough to save one of them.
-            lives = max(1, -((each.latest - later) // lifetime)) * lifetime
+            wait = later - each.latest
+            lives = lifetime if wait <= lifetime else -(-wait // lifetime) * lifetime
             at = max(at, min(add_clamped(later, each.expiry - each.latest - lives), each.due))
         if max(at, free) <= last.start:
             times[each.name] = at

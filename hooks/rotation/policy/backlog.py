@@ -151,6 +151,8 @@ class DemandBuilder:
 
     def __init__(self, timetable: Timetable, now: datetime) -> None:
         self._timetable, self._now = timetable, now
+        self._last_closing = timetable.calendar.last_closing(now)
+        self._window_over = timetable.calendar.window_over
         self._before_expiry = -time_to_delete(timetable.policy)
         self._lane_time = cache(partial(_lane_time, timetable.policy))
 
@@ -159,17 +161,24 @@ class DemandBuilder:
         timetable, now, expiry = self._timetable, self._now, deadline(claim) or NEVER
         retry = max(now, timetable.retry_at(claim)) if claim.failed_at else now
         due = now if is_requested(timetable.pool, claim) else timetable.due_at(claim, now)
-        earliest = due if due <= now else min(due, timetable.calendar.window_over(claim.created))
+        earliest = retry
+        if due <= retry:
+            due = retry
+        elif (
+            claim.created >= self._last_closing
+            and (over := self._window_over(claim.created)) > retry
+        ):
+            earliest = min(due, over)
         return Demand(
             claim.name,
             add_clamped(expiry, self._before_expiry),
             self._lane_time(claim.termination_grace_period),
-            max(due, retry),
+            due,
             expiry,
             retry
             if claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
             else NEVER,
-            max(earliest, retry),
+            earliest,
         )
 
 

@@ -43,23 +43,23 @@ class OpenTime:
     """The periods in which a rotation may start, in order."""
 
     def __init__(self, periods: Sequence[Occurrence]) -> None:
-        self.periods, self._starts = periods, [period.start for period in periods]
+        self.periods, self.starts = periods, [period.start for period in periods]
 
     def between(self, after: datetime, until: datetime) -> Sequence[Occurrence]:
         """Return the periods that overlap the time from ``after`` to ``until``."""
         first = bisect_right(self.periods, after, key=lambda period: period.end)
-        return self.periods[first : bisect_left(self._starts, max(after, until))]
+        return self.periods[first : bisect_left(self.starts, max(after, until))]
 
     def first_open(self, at: datetime) -> datetime:
         """Return the first moment from ``at`` on at which a rotation may start, or NEVER."""
-        index = bisect_right(self._starts, at)
+        index = bisect_right(self.starts, at)
         if index and at < self.periods[index - 1].end:
             return at
-        return self._starts[index] if index < len(self._starts) else NEVER
+        return self.starts[index] if index < len(self.starts) else NEVER
 
     def last_open(self, at: datetime, reserve: timedelta = ZERO) -> Slot | None:
         """Return the last open moment up to ``at`` that is ``reserve`` away from its period's ends."""
-        index = bisect_right(self._starts, add_clamped(at, -reserve) if reserve else at)
+        index = bisect_right(self.starts, add_clamped(at, -reserve) if reserve else at)
         if not index:
             return None
         period = self.periods[index - 1]
@@ -101,8 +101,8 @@ class Calendar(OpenTime):
 
     def window_over(self, at: datetime) -> datetime:
         """Return the end of the maintenance window that is open at ``at``, or ``at`` if none is open."""
-        slot = self._whole.last_open(at)
-        return at if slot is None else max(at, slot.period.end)
+        count = bisect_right(self._whole.starts, at)
+        return end if count and (end := self._whole.periods[count - 1].end) > at else at
 
     def last_closing(self, at: datetime) -> datetime:
         """Return the last time up to ``at`` at which a usable window closed."""

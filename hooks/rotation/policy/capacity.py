@@ -6,10 +6,12 @@ schedules backwards from the deadlines, and says how long each node can wait.
 
 from __future__ import annotations
 
+from bisect import insort
+from collections import deque
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import IntEnum
-from heapq import heapify, heappop, heappush, heapreplace
+from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
@@ -64,24 +66,29 @@ def earliest_starts(
     still occupies a lane until the node expires. With ``too_late_last``, all other due nodes go before it.
     ``early`` gives the times from which some nodes may be rotated before they are due.
     """
-    times, numbered = early or {}, list(enumerate(demands))
-    arrivals = [(times.get(each.name, each.due), Priority.NORMAL, n) for n, each in numbered]
-    arrivals += [(e.drift_due, Priority.DRIFTED, n) for n, e in numbered if e.drift_due < e.due]
-    heapify(arrivals)
+    times, normal = early or {}, Priority.NORMAL
+    due = [(times.get(each.name, each.due), normal, n) for n, each in enumerate(demands)]
+    due += [
+        (e.drift_due, Priority.DRIFTED, n) for n, e in enumerate(demands) if e.drift_due < e.due
+    ]
+    arrivals = deque(sorted(due))
     lanes, starts = sorted(lane.at for lane in free), dict[str, datetime]()
     queue, turns, at = list[tuple[Priority, int]](), _WorkloadTurns(time, free), ALWAYS
+    periods, closes = iter(time.periods), ALWAYS
     while queue or arrivals:
-        at = time.first_open(max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[0][0]))
-        if at is NEVER:
-            break
+        at = max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[0][0])
+        while at >= closes:
+            if (period := next(periods, None)) is None:
+                return starts
+            at, closes = max(at, period.start), period.end
         while arrivals and arrivals[0][0] <= at:
-            heappush(queue, heappop(arrivals)[1:])
+            heappush(queue, arrivals.popleft()[1:])
         priority, index = heappop(queue)
         each = demands[index]
         if each.name in starts or at >= each.expiry:
             continue
         if each.workloads and (turn := turns.take(each, at)) > at:
-            heappush(arrivals, (turn, priority, index))
+            insort(arrivals, (turn, priority, index))
         elif at <= each.latest:
             starts[each.name] = at
             heapreplace(lanes, add_clamped(at, each.lane_time))

@@ -27,7 +27,7 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 def is_due(timetable: Timetable, claim: Claim, now: datetime) -> bool:
     """Return whether the NodeClaim needs rotation, because of its age, drift or a user's request."""
     drifted = claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
-    return drifted or is_due_without_drift(timetable, claim, now)
+    return drifted or timetable.due_at(claim, now) <= now or is_requested(timetable.pool, claim)
 
 
 def is_due_without_drift(timetable: Timetable, claim: Claim, now: datetime) -> bool:

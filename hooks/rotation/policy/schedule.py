@@ -180,8 +180,8 @@ def deadline(claim: Claim) -> datetime | None:
 
     Return None if its ``expireAfter`` is ``Never``, unset or invalid.
     """
-    lifetime = duration_or_none(claim.expire_after)
-    return None if lifetime is None else add_clamped(claim.created, lifetime)
+    lifetime = claim.expire_after
+    return add_clamped(claim.created, lifetime) if isinstance(lifetime, timedelta) else None
 
 
 def latest_optional_wait(policy: Policy, claim: Claim) -> datetime | None:

@@ -8,6 +8,7 @@ that concern a single node.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import datetime
@@ -21,7 +22,7 @@ from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.schedule import Schedule, multiply_duration
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.windows import DAY, Occurrence
+from hooks.rotation.policy.windows import DAY
 
 _MAX_NODES: Final = 10**6
 """A cap on the node count taken from a NodePool's status, which can hold any number.
@@ -118,13 +119,10 @@ def _describe_full_windows(
     backlog: Backlog, schedule: Schedule, crowded: Sequence[Demand], missed: int, advice: str
 ) -> str:
     """Describe the maintenance window that is the last one for most of the ``crowded`` NodeClaims."""
-    policy = backlog.timetable.policy
-
-    def last_windows(demands: Sequence[Demand]) -> Counter[Occurrence]:
-        return Counter(slot.period for e in demands if (slot := backlog.time.last_open(e.latest)))
-
-    window, late = last_windows(crowded).most_common(1)[0]
-    size = last_windows(backlog.at_stake)[window]
+    policy, starts = backlog.timetable.policy, backlog.time.starts
+    number, late = Counter(bisect_right(starts, each.latest) for each in crowded).most_common(1)[0]
+    size = sum(bisect_right(starts, each.latest) == number for each in backlog.at_stake)
+    window = backlog.time.periods[number - 1]
     fitting = -(-(window.end - window.start) // schedule.start_interval) * schedule.lanes
     left = backlog.timetable.calendar.count(min(each.due for each in crowded), window.end)
     window_count = max(1, min(left, schedule.chances or policy.chances))

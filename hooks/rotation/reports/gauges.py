@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from operator import attrgetter
 
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, PoolGauges
@@ -34,7 +35,11 @@ def claims_with_short_lead(view: View) -> list[Claim]:
     if governed is None:
         return []
     policy, schedule = governed.policy, governed.schedule
-    return [claim for claim in view.obs.claims if has_short_lead(policy, schedule, claim)]
+    # Nearly all NodeClaims of a NodePool have the same settings, so one of each kind is examined.
+    kind = attrgetter("expire_after", "termination_grace_period", "deleting_since")
+    samples = {kind(claim): claim for claim in view.obs.claims}
+    short = {key for key, claim in samples.items() if has_short_lead(policy, schedule, claim)}
+    return [claim for claim in view.obs.claims if kind(claim) in short] if short else []
 
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:

@@ -52,9 +52,9 @@ def rotation_queue(situation: Situation) -> Queue:
             queue.append(claim)
             continue
         skipped[blocker.counted_as] += 1
-        if blocker.reason is not Reason.NO_CANDIDATE:
-            waiting.append((claim, blocker))
         young = blocker.skip is SkipReason.TOO_YOUNG
+        if not young and blocker.reason is not Reason.NO_CANDIDATE:
+            waiting.append((claim, blocker))
         until = timetable.due_at(claim, now) if young else blocker.until
         if until is not None and now < until < NEVER:
             times.append(until)

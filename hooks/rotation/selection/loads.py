@@ -42,5 +42,6 @@ def _read_load(situation: Situation, reader: Reader, claim: Claim) -> NodeCheckR
     return NodeCheckResult(
         workloads=workloads_on(reader, claim.node_name),
         slow_drain=bool(held),
-        keep_until=situation.now + LOAD_MEMORY,
+        # A new node is still receiving its Pods, so it is read again when its age has doubled.
+        keep_until=situation.now + min(LOAD_MEMORY, situation.now - claim.created),
     )
