@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeAlias
 
+from hooks import names
 from simulator.verdict.lifecycle import (
     all_replaced,
     marks_go_with_the_anchor,
@@ -116,6 +117,11 @@ def an_abandoned_rotation(stage: Stage) -> None:
     stage.hooks.start()
     stage.wait_until("the placeholder is gone", driver.no_placeholder)
     driver.state("failed", claim)
+    # Only a sync's response clears the NodePool, and Metacontroller may apply it after the other writes.
+    stage.wait_until(
+        "the NodePool is cleared",
+        lambda: names.MOVING not in (driver.world.pool()["metadata"].get("annotations") or {}),
+    )
     driver.rest()
 
     assert not driver.world.node_of(claim)["spec"].get("unschedulable")
