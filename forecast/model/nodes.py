@@ -19,6 +19,7 @@ from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, Simul
 from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
+    describe_held_pods,
     describe_unevictable_pods,
     join_first,
     pdbs_after_cordon,
@@ -81,12 +82,10 @@ def existing_nodes_of(
         if (claim.deleting or being_removed) and claim.name not in rotating:
             continue
         pods = fleet.pods_on(claim.node_name)
-        budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
-        lasting = (pod for pod in pods if not pod.runs_to_completion)
         disturbed = not moving.isdisjoint(candidate.workloads)
         load = NodeLoad(
             candidate.workloads,
-            describe_unevictable_pods(lasting, budgets, fleet.is_rolled, deadline(claim)),
+            describe_held_pods(fleet, policy.safety, claim, before_cordon=surging),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
             hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
@@ -99,7 +98,9 @@ def existing_nodes_of(
             for pod in pods
             if pod.runs_to_completion
         }
-        load = _with_jobs(load, jobs, budgets, claim, policy) if jobs else load
+        if jobs:
+            budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
+            load = _with_jobs(load, jobs, budgets, claim, policy)
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None

@@ -158,6 +158,10 @@ class _Candidate(Candidate):
         """Return None, because a node that has this problem in the snapshot is never queued."""
 
     @override
+    def has_held_pods(self) -> bool:
+        return bool(self.life.load.held)
+
+    @override
     def hazards(self) -> list[Hazard]:
         return self.search.hazards.at(self.life, self.situation.now)
 

@@ -356,3 +356,11 @@ def test_a_new_node_is_soon_read_again() -> None:
 @pytest.mark.parametrize("seed", [158, 225, 773, 863])
 def test_pools_in_which_the_backward_schedule_alone_starts_too_late(seed: int) -> None:
     random_pools.test_with_rotate_ahead_only_the_unavoidable_nodes_expire(seed)
+
+
+def test_a_cached_slow_drain_alone_forces_no_early_rotation() -> None:
+    world = (AHEAD, pool(), *burst(3), *(pod("db", name) for name in "abc"))
+    closed = sync("74h", *world, budget("db", 0))
+    assert closed.annotations[names.LAST_CHANCE] == "a"
+    obs, fleet = observe("74h", *world, exhausted("db"))
+    assert decide(replace(obs, examined=closed.examined), fleet).step is Step.IDLE

@@ -9,8 +9,9 @@ import pytest
 
 from hooks.rotation.model.decision import Step
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.selection.candidates import queue_key
 from tests.forecast.dumps import DAYS, Object, at, node, ours, planned, policy, pool, run, starts
-from tests.rotation.test_ahead import sync
+from tests.rotation.test_ahead import observe, situation_of, sync
 
 WEEKDAYS, TWICE = DAYS[:5], ["Wed", "Sat"]
 CALENDAR: Object = {"ageThreshold": "calendar"}
@@ -232,3 +233,9 @@ def test_a_node_that_keeps_failing_does_not_use_up_the_last_window_of_the_others
     assert (
         starts(planned(policy("00:10-03:00"), pool(), *nodes)) == "b 2 00:10, a 2 00:35, c 2 01:00"
     )
+
+
+def test_a_node_that_waits_out_its_whole_backoff_keeps_its_place() -> None:
+    obs, fleet = observe("0s", policy(), pool(), failed("a", "40h", "-10m"), node("b", "41h"))
+    first, second = (queue_key(situation_of(obs, fleet), claim) for claim in obs.claims)
+    assert first < second

@@ -12,7 +12,7 @@ from typing import Self
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
-from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.model.blockers import load_key
 from hooks.rotation.model.durations import add_clamped
@@ -113,10 +113,15 @@ class Situation(PoolSituation):
         claims = [claim for claim in ready if claim.node_name not in self._opted_out]
         return backlog_of(self.timetable, claims, self.now)
 
+    @property
+    def plans_ahead(self) -> bool:
+        """Whether NodeClaims may be rotated before they are due."""
+        return self.policy.rotate_ahead and not self.pool.nodes_opt_out
+
     @lazy
     def ahead(self) -> Ahead:
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
-        if not self.policy.rotate_ahead or self.pool.nodes_opt_out:
+        if not self.plans_ahead:
             return NOTHING_AHEAD
         known = self.obs.examined
         loads = (
@@ -247,6 +252,11 @@ class Candidate:
         """Return why Karpenter could never evict one of the Node's Pods, or None if the drain can end."""
         safety, surge = self.situation.policy.safety, self.mode is Mode.SURGE
         return why_drain_cannot_finish(self.reader, safety, self.claim, before_cordon=surge)
+
+    def has_held_pods(self) -> bool:
+        """Return whether a Pod on the Node can never be evicted."""
+        safety, surge = self.situation.policy.safety, self.mode is Mode.SURGE
+        return bool(describe_held_pods(self.reader, safety, self.claim, before_cordon=surge))
 
     def hazards(self) -> list[Hazard]:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""

@@ -193,10 +193,7 @@ def why_drain_cannot_finish(
     blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
     if not blocked_pods:
         return None
-    lasting = (pod for pod in pods if not pod.runs_to_completion)
-    blocked_for_good = describe_unevictable_pods(
-        lasting, budgets, reader.is_rolled, deadline(claim)
-    )
+    blocked_for_good = describe_held_pods(reader, safety, claim, before_cordon=before_cordon)
     if not blocked_for_good:
         return (
             f"Karpenter cannot evict {join_for_event(blocked_pods.values())}, and the node has no"
@@ -207,6 +204,16 @@ def why_drain_cannot_finish(
         f" {join_for_event(blocked_for_good.values())}. Remove what blocks the eviction, or set"
         " terminationGracePeriod in the NodePool's template, which applies only to new nodes"
     )
+
+
+def describe_held_pods(
+    reader: Reader, safety: Safety, claim: Claim, *, before_cordon: bool
+) -> dict[str, str]:
+    """Describe each Pod on the NodeClaim's Node that can never be evicted and does not run to completion."""
+    pods = reader.pods_on(claim.node_name)
+    budgets = (pdbs_after_cordon if before_cordon else read_budgets)(reader, safety, pods)
+    lasting = (pod for pod in pods if not pod.runs_to_completion)
+    return describe_unevictable_pods(lasting, budgets, reader.is_rolled, deadline(claim))
 
 
 def pdbs_after_cordon(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:

@@ -68,7 +68,9 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     """Return the key by which the queue is sorted: by priority, and then the earliest expiry first."""
     policy, order, failed_at = situation.policy, order_key(claim), claim.failed_at
     urgent_by = NEVER if order[0] else situation.ahead.urgency.get(claim.name, order[1])
-    if not isinstance(failed_at, datetime) or situation.now >= backoff_end(policy, claim):
+    if not isinstance(failed_at, datetime) or backoff_end(policy, claim) <= max(
+        situation.now, situation.timetable.retry_at(claim)
+    ):
         return priority_of(situation, claim), urgent_by, ALWAYS, order
     # The last window has cut the back-off short. A node that fails again and again must not use up that
     # window, so it lets the nodes with the same last window go first.

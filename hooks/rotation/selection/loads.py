@@ -6,11 +6,10 @@ from datetime import timedelta
 from typing import Final
 
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.drain_blockers import describe_unevictable_pods, pdbs_after_cordon
+from hooks.rotation.checks.drain_blockers import describe_held_pods
 from hooks.rotation.model.blockers import NodeCheckResult, load_key
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
-from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.workloads import workloads_on
 
 LOAD_MEMORY: Final = timedelta(hours=6)
@@ -20,7 +19,7 @@ MAX_NODE_READS: Final = 50
 
 def read_loads(situation: Situation, reader: Reader) -> dict[str, NodeCheckResult]:
     """Return cache entries for the Nodes that matter to the plan and have not been read recently."""
-    contested = situation.contested if situation.policy.rotate_ahead else ()
+    contested = situation.contested if situation.plans_ahead else ()
     unread = [claim for claim in contested if load_key(claim.uid) not in situation.obs.examined]
     brief, loads = reader.briefly() if unread else reader, {}
     for claim in unread[:MAX_NODE_READS]:
@@ -35,10 +34,8 @@ def read_loads(situation: Situation, reader: Reader) -> dict[str, NodeCheckResul
 
 
 def _read_load(situation: Situation, reader: Reader, claim: Claim) -> NodeCheckResult:
-    pods = reader.pods_on(claim.node_name)
-    lasting = (pod for pod in pods if not pod.runs_to_completion)
-    budgets = pdbs_after_cordon(reader, situation.policy.safety, pods)
-    held = describe_unevictable_pods(lasting, budgets, reader.is_rolled, deadline(claim))
+    policy = situation.policy
+    held = describe_held_pods(reader, policy.safety, claim, before_cordon=not policy.recreate)
     return NodeCheckResult(
         workloads=workloads_on(reader, claim.node_name),
         slow_drain=bool(held),

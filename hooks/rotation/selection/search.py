@@ -166,7 +166,9 @@ class Search(ABC):
         # The plan for rotateAhead also sees the slow drains of nodes that are not due yet.
         for claim, why in blocked:
             planned = claim.name in ahead.forced and ahead.is_due(claim.name, situation.now)
-            if planned and why.reason.traits.harm is Harm.REFUSED:
+            refused = planned and why.reason.traits.harm is Harm.REFUSED
+            # The plan may have read the Pods hours ago. If their PDB was repaired since, waiting can help.
+            if refused and self.candidate(claim).has_held_pods():
                 return claim
         # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
         queue = [
