@@ -15,7 +15,7 @@ is gained. The NodePool's ``ahead-until`` annotation therefore records which nod
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -26,12 +26,12 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import Backlog, time_to_delete
-from hooks.rotation.policy.calendar import OpenTime, Slot, outside
+from hooks.rotation.policy.calendar import outside
 from hooks.rotation.policy.capacity import Demand, earliest_starts, latest_starts
 from hooks.rotation.policy.due import is_due_without_drift, mode_for
 from hooks.rotation.policy.schedule import deadline, failure_pause
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.windows import Occurrence, merge_periods
+from hooks.rotation.policy.windows import Occurrence, OpenTime, merge_periods
 
 SLOWDOWN: Final = 1.1
 """The margin assumes that every rotation may take this many times as long as expected."""
@@ -163,12 +163,12 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
         at = max(backlog.now, each.earliest)
         if lifetime:
             # A successor that needed its rotation by the same time as the node would only take its place.
-            later = calendar.first_open(add_clamped(last.start, each.lane_time))
+            later = calendar.first_open(add_clamped(last, each.lane_time))
             # If the wait for the next window outlasts several lives, it is enough to save one of them.
             wait = later - each.latest
             lives = lifetime if wait <= lifetime else -(-wait // lifetime) * lifetime
             at = max(at, min(add_clamped(later, each.expiry - each.latest - lives), each.due))
-        if max(at, free) <= last.start:
+        if max(at, free) <= last:
             times[each.name] = at
     return times
 
@@ -223,33 +223,29 @@ def _crowded_groups(
     last = max((index for index, each in enumerate(demands) if each.name in at_risk), default=-1)
     if last < 0:
         return
-    schedules = [
-        latest_starts(backlog.time, len(backlog.lanes), demands),
-        *_schedules_with_margin(backlog, demands[: last + 1]),
-    ]
+    schedules = list(_backward_schedules(backlog, demands, last + 1))
     # A node is due one rotation before its start, because another node may have just taken the lane.
     lead = max((each.lane_time for each in demands), default=timedelta())
     group: list[tuple[Demand, datetime]] = []
     for each in reversed(demands[: last + 1]):
         own = backlog.time.last_open(each.latest)
-        if group and own is not None and add_clamped(own.start, lead) <= group[-1][1]:
+        if group and own is not None and add_clamped(own, lead) <= group[-1][1]:
             yield group[::-1]
             group = []
         if group or each.name in at_risk:
-            start = NEVER
-            for schedule in schedules:
-                slot = schedule.get(each.name)
-                start = min(start, backlog.now if slot is None else slot.start)
+            start = min(schedule.get(each.name, backlog.now) for schedule in schedules)
             group.append((each, add_clamped(start, -lead)))
     if group:
         yield group[::-1]
 
 
-def _schedules_with_margin(
-    backlog: Backlog, demands: Sequence[Demand]
-) -> Iterable[Mapping[str, Slot]]:
-    """Return one schedule with a failed attempt in every window, and one in which all rotations are slow."""
+def _backward_schedules(
+    backlog: Backlog, demands: Sequence[Demand], count: int
+) -> Iterator[Mapping[str, datetime]]:
+    """Yield the latest starts, and those of the first ``count`` nodes with failed and with slow attempts."""
     policy, lanes = backlog.timetable.policy, len(backlog.lanes)
+    yield latest_starts(backlog.time, lanes, demands)
+    demands = demands[:count]
     failure = policy.ready_timeout + failure_pause(policy)
     # A last chance can come up to one slow drain later than planned, and other nodes may have to wait for it.
     forced = (each for each in backlog.demands if each.name in backlog.forced)
@@ -266,9 +262,8 @@ def _schedules_with_margin(
         for e in demands
         if e.name not in backlog.forced
     ]
+    yield latest_starts(OpenTime(shortened), lanes, hurried)
     # Multiplying a duration by a float is slow, and most nodes have the same lane time.
     slowed = {time: time * SLOWDOWN for time in {each.lane_time for each in demands}}
     slow = [Demand(e.name, e.latest, slowed[e.lane_time], workloads=e.workloads) for e in demands]
-    return latest_starts(OpenTime(shortened), lanes, hurried), latest_starts(
-        backlog.time, lanes, slow
-    )
+    yield latest_starts(backlog.time, lanes, slow)

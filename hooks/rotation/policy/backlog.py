@@ -13,13 +13,12 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Jobs, Policy
-from hooks.rotation.policy.calendar import OpenTime
 from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts, latest_starts
 from hooks.rotation.policy.due import is_requested, order_key, rotates_for_drift
 from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
 from hooks.rotation.policy.schedule import deadline, expected_rotation_time, failure_pause
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.windows import DAY, HORIZON
+from hooks.rotation.policy.windows import DAY, HORIZON, OpenTime
 
 
 @dataclass(frozen=True)
@@ -94,11 +93,11 @@ class Backlog:
             demands[each.name] = changed[each.name] = each
         # The lanes stay busy only if a workload with many nodes does not wait for all other nodes.
         chained = [each for each in changed.values() if each.name not in forced]
-        slots = latest_starts(self.time, len(chained), chained) if policy.parallelism > 1 else {}
+        starts = latest_starts(self.time, len(chained), chained) if policy.parallelism > 1 else {}
         urgency = {
-            each.name: max(self.now, slot.start if slot else ALWAYS) + (each.expiry - each.latest)
-            for each in (chained if slots else ())
-            if (slot := slots.get(each.name)) != self.time.last_open(each.latest)
+            each.name: max(self.now, start or ALWAYS) + (each.expiry - each.latest)
+            for each in (chained if starts else ())
+            if (start := starts.get(each.name)) != self.time.last_open(each.latest)
         }
         ordered = sorted(demands.values(), key=lambda each: urgency.get(each.name, each.expiry))
         return replace(self, demands=ordered, urgency=urgency, forced=forced, has_loads=True)
@@ -152,7 +151,7 @@ class DemandBuilder:
     def __init__(self, timetable: Timetable, now: datetime) -> None:
         self._timetable, self._now = timetable, now
         self._last_closing = timetable.calendar.last_closing(now)
-        self._window_over = timetable.calendar.window_over
+        self._for_drift = rotates_for_drift(timetable.policy, timetable.pool)
         self._before_expiry = -time_to_delete(timetable.policy)
         self._lane_time = cache(partial(_lane_time, timetable.policy))
 
@@ -161,25 +160,13 @@ class DemandBuilder:
         timetable, now, expiry = self._timetable, self._now, deadline(claim) or NEVER
         retry = max(now, timetable.retry_at(claim)) if claim.failed_at else now
         due = now if is_requested(timetable.pool, claim) else timetable.due_at(claim, now)
-        earliest = retry
-        if due <= retry:
-            due = retry
-        elif (
-            claim.created >= self._last_closing
-            and (over := self._window_over(claim.created)) > retry
-        ):
-            earliest = min(due, over)
-        return Demand(
-            claim.name,
-            add_clamped(expiry, self._before_expiry),
-            self._lane_time(claim.termination_grace_period),
-            due,
-            expiry,
-            retry
-            if claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
-            else NEVER,
-            earliest,
-        )
+        due, earliest = max(due, retry), retry
+        if claim.created >= self._last_closing:
+            earliest = min(due, max(retry, timetable.calendar.window_over(claim.created)))
+        latest = add_clamped(expiry, self._before_expiry)
+        lane_time = self._lane_time(claim.termination_grace_period)
+        drift_due = retry if claim.drifted and self._for_drift else NEVER
+        return Demand(claim.name, latest, lane_time, due, expiry, drift_due, earliest)
 
 
 def _lane_time(policy: Policy, grace: ParsedDuration) -> timedelta:

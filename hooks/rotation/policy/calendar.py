@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, TypeAlias
 
 from typing_extensions import override
 
@@ -17,11 +17,12 @@ from hooks.rotation.policy.windows import (
     DAY,
     HORIZON,
     Occurrence,
+    OpenTime,
     Windows,
-    is_continuous,
     merge_periods,
     occurrences,
     split_long_occurrences,
+    window_figures,
 )
 
 Exclusions: TypeAlias = tuple[Exclusion, ...]
@@ -30,40 +31,6 @@ MIN_OPEN_TIME: Final = timedelta(minutes=1)
 """How long a maintenance window must allow rotations in order to count as usable."""
 _MAX_HORIZONS: Final = 10
 _DAYS_OF_REUSE: Final = 28
-
-
-class Slot(NamedTuple):
-    """The time at which a rotation starts, and the open period that contains this time."""
-
-    start: datetime
-    period: Occurrence
-
-
-class OpenTime:
-    """The periods in which a rotation may start, in order."""
-
-    def __init__(self, periods: Sequence[Occurrence]) -> None:
-        self.periods, self.starts = periods, [period.start for period in periods]
-
-    def between(self, after: datetime, until: datetime) -> Sequence[Occurrence]:
-        """Return the periods that overlap the time from ``after`` to ``until``."""
-        first = bisect_right(self.periods, after, key=lambda period: period.end)
-        return self.periods[first : bisect_left(self.starts, max(after, until))]
-
-    def first_open(self, at: datetime) -> datetime:
-        """Return the first moment from ``at`` on at which a rotation may start, or NEVER."""
-        index = bisect_right(self.starts, at)
-        if index and at < self.periods[index - 1].end:
-            return at
-        return self.starts[index] if index < len(self.starts) else NEVER
-
-    def last_open(self, at: datetime, reserve: timedelta = ZERO) -> Slot | None:
-        """Return the last open moment up to ``at`` that is ``reserve`` away from its period's ends."""
-        index = bisect_right(self.starts, add_clamped(at, -reserve) if reserve else at)
-        if not index:
-            return None
-        period = self.periods[index - 1]
-        return Slot(min(at, period.end - (reserve or SECOND)), period)
 
 
 class Calendar(OpenTime):
@@ -91,8 +58,8 @@ class Calendar(OpenTime):
 
     def last_window(self, until: datetime) -> tuple[datetime, datetime]:
         """Return when the last usable window opens, and the last start in it. Both may be ALWAYS."""
-        opens, slot = self._last_opening(until), self.last_open(until, MIN_OPEN_TIME)
-        return (ALWAYS, ALWAYS) if slot is None else (opens, slot.start)
+        last = self.last_open(until, MIN_OPEN_TIME)
+        return (ALWAYS, ALWAYS) if last is None else (self._last_opening(until), last)
 
     def next_usable(self, until: datetime) -> datetime:
         """Return the earliest last start that has a later last window than ``until`` has."""
@@ -101,8 +68,7 @@ class Calendar(OpenTime):
 
     def window_over(self, at: datetime) -> datetime:
         """Return the end of the maintenance window that is open at ``at``, or ``at`` if none is open."""
-        count = bisect_right(self._whole.starts, at)
-        return end if count and (end := self._whole.periods[count - 1].end) > at else at
+        return window.end if (window := self._whole.period_at(at)) else at
 
     def last_closing(self, at: datetime) -> datetime:
         """Return the last time up to ``at`` at which a usable window closed."""
@@ -150,7 +116,7 @@ class _AlwaysOpen(Calendar):
 def calendar_of(policy: Policy, now: datetime, stretch: timedelta = DAY) -> Calendar:
     """Return the policy's calendar for two years from ``now``, or for up to ten to cover the exclusions."""
     day = max(1, (now.toordinal() - 1) // _DAYS_OF_REUSE * _DAYS_OF_REUSE)
-    length = stretch if is_continuous(policy.windows, now) else None
+    length = stretch if window_figures(policy.windows, now).continuous else None
     return _calendar(policy.windows, policy.exclusions, day, length)
 
 

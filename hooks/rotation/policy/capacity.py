@@ -15,7 +15,7 @@ from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
-from hooks.rotation.policy.calendar import OpenTime, Slot
+from hooks.rotation.policy.windows import OpenTime
 
 
 class Priority(IntEnum):
@@ -123,7 +123,7 @@ class _WorkloadTurns:
 
 def latest_starts(
     time: OpenTime, parallelism: int, demands: Sequence[Demand], reserve: timedelta = ZERO
-) -> dict[str, Slot]:
+) -> dict[str, datetime]:
     """Return the latest start of each rotation that leaves enough time for the rotations behind it.
 
     ``demands`` must be in the order of rotation. No rotation starts within ``reserve`` of a period's ends. A
@@ -132,15 +132,15 @@ def latest_starts(
     # Both collections hold the times from which a lane or a workload is taken. The heap of the lanes is
     # ordered by the distance from NEVER, so that the lane that is free the longest comes first.
     lanes, workloads = [(ZERO, NEVER)] * parallelism, dict[str, datetime]()
-    slots = {}
+    starts = {}
     for each in reversed(demands):
         taken = lanes[0][1]
         for name in each.workloads:
             taken = min(taken, workloads.get(name, NEVER))
-        slot = time.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
-        if slot is not None:
-            heapreplace(lanes, (NEVER - slot.start, slot.start))
+        start = time.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
+        if start is not None:
+            heapreplace(lanes, (NEVER - start, start))
             for name in each.workloads:
-                workloads[name] = slot.start
-            slots[each.name] = slot
-    return slots
+                workloads[name] = start
+            starts[each.name] = start
+    return starts

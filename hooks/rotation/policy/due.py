@@ -14,12 +14,9 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.policy.calendar import merge_exclusions
-from hooks.rotation.policy.schedule import (
-    deadline,
-    max_pre_pull_time,
-)
+from hooks.rotation.policy.schedule import deadline, max_pre_pull_time
 from hooks.rotation.policy.timetable import Timetable, last_start
-from hooks.rotation.policy.windows import is_continuous, next_opening, open_occurrence
+from hooks.rotation.policy.windows import next_opening, open_occurrence, window_figures
 
 OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 
@@ -27,12 +24,12 @@ OrderKey: TypeAlias = tuple[bool, datetime, datetime, str]
 def is_due(timetable: Timetable, claim: Claim, now: datetime) -> bool:
     """Return whether the NodeClaim needs rotation, because of its age, drift or a user's request."""
     drifted = claim.drifted and rotates_for_drift(timetable.policy, timetable.pool)
-    return drifted or timetable.due_at(claim, now) <= now or is_requested(timetable.pool, claim)
+    return drifted or is_due_without_drift(timetable, claim, now)
 
 
 def is_due_without_drift(timetable: Timetable, claim: Claim, now: datetime) -> bool:
     """Return whether the NodeClaim needs rotation because of its age or a user's request."""
-    return is_requested(timetable.pool, claim) or timetable.due_at(claim, now) <= now
+    return timetable.due_at(claim, now) <= now or is_requested(timetable.pool, claim)
 
 
 def rotates_for_drift(policy: Policy, pool: Pool) -> bool:
@@ -75,15 +72,10 @@ def next_schedule_boundary(policy: Policy, now: datetime) -> datetime | None:
     """
     excluded = merge_exclusions(policy.exclusions)
     boundaries = [at for span in excluded for at in (span.start, span.end) if at > now]
-    return min(filter(None, (_next_window_boundary(policy, now), *boundaries)), default=None)
-
-
-def _next_window_boundary(policy: Policy, now: datetime) -> datetime | None:
-    """Return the next time at which the maintenance windows open or close, or None if they never do."""
-    if is_continuous(policy.windows, now):
-        return None
-    current = open_occurrence(policy.windows, now)
-    return next_opening(policy.windows, now) if current is None else current.end
+    if not window_figures(policy.windows, now).continuous:
+        current = open_occurrence(policy.windows, now)
+        boundaries += filter(None, [current.end if current else next_opening(policy.windows, now)])
+    return min(boundaries, default=None)
 
 
 def fallback_after(policy: Policy, claim: Claim) -> datetime | None:

@@ -185,9 +185,10 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
             f"a window expires. Raise expireAfter above {needed}, or add windows.",
         )
     if not policy.by_calendar and age is not None and age < schedule.period:
-        yield low_age_threshold_warning(
-            policy, age, schedule.period, _recommended_expire_after(policy, schedule)
-        )
+        # With this expireAfter, a new node lives through the time between two windows before it is due.
+        enough = schedule.window_lead + schedule.max_rotation_time + schedule.period
+        too_short = lifetime is not None and lifetime < enough
+        yield low_age_threshold_warning(policy, age, schedule.period, enough if too_short else None)
     if policy.age_threshold is None or lifetime is None or chances is None:
         return
     # A high explicit ageThreshold leaves nodes too few maintenance windows before the nodes expire.
@@ -200,18 +201,6 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
             "windows that minRotationChances requires. "
             + _lower_age_advice(schedule, lifetime, policy.chances),
         )
-
-
-def _recommended_expire_after(policy: Policy, schedule: Schedule) -> timedelta | None:
-    """Return an ``expireAfter`` long enough for a new node to live through the time between two windows.
-
-    With that value, the node needs no rotation in the meantime. Return None if the policy has a fixed
-    ``ageThreshold`` and ``expireAfter`` is already long enough.
-    """
-    lifetime = schedule.expire_after
-    needed = schedule.window_lead + schedule.max_rotation_time + schedule.period
-    too_short = policy.age_threshold is None or (lifetime is not None and lifetime < needed)
-    return needed if too_short else None
 
 
 def low_age_threshold_warning(
@@ -243,15 +232,14 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or not has_short_lead(policy, schedule, claim):
         return None
-    needed = _required_lead_time(policy, schedule, claim)
+    needed, for_one_window = _needed_lives(policy, schedule, claim)
     goal = f"the windows that minRotationChances ({policy.chances}) asks for"
     consequence = "The node may expire before it is rotated."
     advice = "add windows"
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
-    for_one_window = _lifetime_for_one_window(policy, schedule, claim)
-    if for_one_window is not None and lifetime < for_one_window:
+    if lifetime < for_one_window:
         goal, needed = "that a maintenance window opens in time to rotate the node", for_one_window
-    elif for_one_window is not None:
+    elif policy.age_threshold is not None:
         consequence = "Changing ageThreshold would not give this node more windows."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
         consequence = "The node will expire before it is old enough to be rotated."
@@ -275,29 +263,15 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
     lifetime = duration_or_none(claim.expire_after)
     if lifetime is None or claim.deleting or schedule.period <= ZERO:
         return False
-    for_one_window = _lifetime_for_one_window(policy, schedule, claim)
-    return lifetime <= _required_lead_time(policy, schedule, claim) or (
-        for_one_window is not None and lifetime < for_one_window
-    )
+    needed, for_one_window = _needed_lives(policy, schedule, claim)
+    return lifetime <= needed or lifetime < for_one_window
 
 
-def _required_lead_time(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta:
-    """Return the longest wait for ``minRotationChances`` windows plus the time to rotate the NodeClaim."""
-    # The first attempt to rotate the NodeClaim must come at least this long before the NodeClaim expires.
-    return schedule.window_lead + max_rotation_time(policy, claim.termination_grace_period)
-
-
-def _lifetime_for_one_window(policy: Policy, schedule: Schedule, claim: Claim) -> timedelta | None:
-    """Return the shortest ``expireAfter`` that guarantees the NodeClaim one maintenance window for rotation.
-
-    The result adds up the policy's ``ageThreshold``, the longest wait for a window, and the longest
-    rotation. Return None if ``ageThreshold`` is ``auto``.
-    """
-    # An automatically derived threshold already allows for that window.
-    if policy.age_threshold is None:
-        return None
-    max_duration = max_rotation_time(policy, claim.termination_grace_period)
-    return policy.age_threshold + schedule.period + max_duration
+def _needed_lives(policy: Policy, schedule: Schedule, claim: Claim) -> tuple[timedelta, timedelta]:
+    """Return the ``expireAfter`` for ``minRotationChances`` windows, and for one after a fixed age."""
+    longest, age = max_rotation_time(policy, claim.termination_grace_period), policy.age_threshold
+    # A derived threshold already allows for that one window.
+    return schedule.window_lead + longest, ZERO if age is None else age + schedule.period + longest
 
 
 def _non_positive_age_message(

@@ -6,6 +6,7 @@ deadline. A node without a deadline never has a last chance.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -13,11 +14,12 @@ from datetime import datetime, timedelta
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.calendar import MIN_OPEN_TIME, OpenTime, calendar_of
+from hooks.rotation.policy.calendar import MIN_OPEN_TIME, calendar_of
 from hooks.rotation.policy.capacity import Demand, latest_starts
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.schedule import expected_rotation_time, max_rotation_time
 from hooks.rotation.policy.timetable import last_start
+from hooks.rotation.policy.windows import OpenTime
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,18 +50,15 @@ def last_chances(
         if (latest := last_start(policy, each.claim)) < calendar.end
     ]
     until = max((demand.latest for demand in demands), default=now)
-    periods = [p for p in calendar.between(now, until) if p.end - p.start >= MIN_OPEN_TIME]
-    slots = latest_starts(OpenTime(periods), policy.parallelism, demands, MIN_OPEN_TIME)
-    begins = {}
-    for demand in reversed(demands):
-        each, slot = waiting[demand.name], slots.get(demand.name)
+    time = OpenTime([p for p in calendar.between(now, until) if p.end - p.start >= MIN_OPEN_TIME])
+    # A node that does not fit cannot be saved by waiting.
+    begins = {demand.name: now for demand in demands}
+    for name, start in latest_starts(time, policy.parallelism, demands, MIN_OPEN_TIME).items():
         # Begin one rotation early, because another node may have just taken the lane.
         # A rotation that is about to take the last lane may even need as long as a rotation can.
-        margin = time_in_lane(policy, Queued(rival or each.claim, blocked=rival is not None))
-        # A node without a slot cannot be saved by waiting.
-        begins[demand.name] = (
-            now if slot is None else max(slot.period.start, add_clamped(slot.start, -margin))
-        )
+        other = Queued(rival or waiting[name].claim, blocked=rival is not None)
+        opened = time.starts[bisect_right(time.starts, start) - 1]
+        begins[name] = max(opened, add_clamped(start, -time_in_lane(policy, other)))
     return begins
 
 

@@ -17,7 +17,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed, ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.windows import longest_wait, window_figures
+from hooks.rotation.policy.windows import WindowFigures, longest_wait, window_figures
 
 SYNC_MARGIN: Final = timedelta(minutes=2)
 """A margin added to the maximum duration of a rotation, for the time spent waiting between syncs."""
@@ -34,21 +34,13 @@ _MAX_BACKOFF_DOUBLINGS: Final = 3
 _MAX_DURATION: Final = timedelta(days=365_000)
 
 
-@dataclass(frozen=True, slots=True)
-class Schedule:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Schedule(WindowFigures):
     """The rotation timing of one NodePool, such as the age at which nodes are rotated.
 
     The values come from the RotationPolicy and the NodePool's template, not from existing NodeClaims.
     """
 
-    period: timedelta
-    """The longest time from one maintenance window's opening to the next, or zero if none ever opens."""
-    shortest: timedelta
-    """The length of the shortest maintenance window."""
-    gap: timedelta
-    """The shortest time from one maintenance window's closing to the next one's opening."""
-    continuous: bool
-    """Whether the maintenance windows together are open all the time."""
     window_lead: timedelta
     """The longest that a node must wait for ``minRotationChances`` maintenance windows to open."""
     max_rotation_time: timedelta
@@ -96,12 +88,8 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         exact = policy.by_calendar and longest_wait(policy.windows, now.toordinal(), windows)
         return exact or multiply_duration(windows, figures.period)
 
-    window_lead, threshold, chances, in_life = (
-        wait_for(policy.chances),
-        policy.age_threshold,
-        None,
-        0,
-    )
+    window_lead = wait_for(policy.chances)
+    threshold, chances, in_life = policy.age_threshold, None, 0
     if expire_after is not None:
         usable = expire_after - max_duration
         # A node cannot be due before it exists. A negative explicit threshold is rejected elsewhere.
@@ -117,6 +105,7 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         shortest=figures.shortest,
         gap=figures.gap,
         continuous=figures.continuous,
+        openings=figures.openings,
         window_lead=window_lead,
         max_rotation_time=max_duration,
         expected_rotation_time=expected_duration,

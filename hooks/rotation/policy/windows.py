@@ -8,8 +8,8 @@ An "occurrence" is one uninterrupted period in which a window is open. The resul
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Iterable, Iterator
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from functools import lru_cache
@@ -17,7 +17,7 @@ from itertools import pairwise
 from operator import sub
 from typing import Final, TypeAlias
 
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.zones import load_zone, to_utc_earliest, to_utc_latest
 
@@ -54,6 +54,35 @@ class Occurrence:
     end: datetime
 
 
+class OpenTime:
+    """Looks up times in a sorted sequence of open periods that do not overlap."""
+
+    def __init__(self, periods: Sequence[Occurrence]) -> None:
+        self.periods, self.starts = periods, [period.start for period in periods]
+
+    def between(self, after: datetime, until: datetime) -> Sequence[Occurrence]:
+        """Return the periods that overlap the time from ``after`` to ``until``."""
+        first = bisect_right(self.periods, after, key=lambda period: period.end)
+        return self.periods[first : bisect_left(self.starts, max(after, until))]
+
+    def period_at(self, at: datetime) -> Occurrence | None:
+        """Return the period that is open at ``at``, or None."""
+        index = bisect_right(self.starts, at)
+        return period if index and at < (period := self.periods[index - 1]).end else None
+
+    def first_open(self, at: datetime) -> datetime:
+        """Return the first open moment from ``at`` on, or NEVER."""
+        index = bisect_right(self.starts, at)
+        if index and at < self.periods[index - 1].end:
+            return at
+        return self.starts[index] if index < len(self.starts) else NEVER
+
+    def last_open(self, at: datetime, reserve: timedelta = ZERO) -> datetime | None:
+        """Return the last open moment up to ``at`` that is ``reserve`` away from its period's ends."""
+        index = bisect_right(self.starts, add_clamped(at, -reserve) if reserve else at)
+        return min(at, self.periods[index - 1].end - (reserve or SECOND)) if index else None
+
+
 @dataclass(frozen=True, slots=True)
 class WindowFigures:
     """The length and spacing of a policy's maintenance windows over the next 54 weeks.
@@ -80,10 +109,7 @@ def occurrences(windows: Windows, after: datetime, until: datetime) -> tuple[Occ
     horizons = max(1, -(-(until - after) // HORIZON))
     # Openings that overlap or touch are merged. An opening that extends more than a week outside the
     # range may come back shorter than it really is.
-    timeline = _timeline(windows, after.toordinal(), horizons)
-    return tuple(
-        occurrence for occurrence in timeline if occurrence.end > after and occurrence.start < until
-    )
+    return tuple(_timeline(windows, after.toordinal(), horizons).between(after, until))
 
 
 def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrence]:
@@ -107,9 +133,7 @@ def split_long_occurrences(timeline: Iterable[Occurrence]) -> Iterator[Occurrenc
 
 def open_occurrence(windows: Windows, now: datetime) -> Occurrence | None:
     """Return the start and end of the maintenance window that is open at ``now``, or None if none is open."""
-    timeline = _timeline(windows, now.toordinal(), 1)
-    index = bisect_right(timeline, now, key=_start) - 1
-    return timeline[index] if index >= 0 and now < timeline[index].end else None
+    return _timeline(windows, now.toordinal(), 1).period_at(now)
 
 
 def next_opening(windows: Windows, now: datetime) -> datetime | None:
@@ -117,14 +141,8 @@ def next_opening(windows: Windows, now: datetime) -> datetime | None:
 
     Return None if there is no such time.
     """
-    timeline = _timeline(windows, now.toordinal(), 1)
-    index = bisect_right(timeline, now, key=_start)
-    return timeline[index].start if index < len(timeline) else None
-
-
-def is_continuous(windows: Windows, now: datetime) -> bool:
-    """Return whether the maintenance windows together stay open for all of the next 54 weeks."""
-    return window_figures(windows, now).continuous
+    starts = _timeline(windows, now.toordinal(), 1).starts
+    return starts[index] if (index := bisect_right(starts, now)) < len(starts) else None
 
 
 def window_figures(windows: Windows, now: datetime) -> WindowFigures:
@@ -141,13 +159,9 @@ def longest_wait(windows: Windows, day: int, count: int) -> timedelta | None:
     return max(map(sub, starts[max(count, 0) :], starts), default=None)
 
 
-def _start(occurrence: Occurrence) -> datetime:
-    return occurrence.start
-
-
 @lru_cache(maxsize=256)
 def _cached_figures(windows: Windows, day: int) -> WindowFigures:
-    timeline = _timeline(windows, day, 1)
+    timeline = _timeline(windows, day, 1).periods
     if not timeline:
         return WindowFigures(ZERO, ZERO, ZERO)
     begin = datetime.fromordinal(day).replace(tzinfo=UTC)
@@ -156,7 +170,7 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
         return WindowFigures(ALWAYS_OPEN_PERIOD, DAY, ZERO, continuous=True)
     upcoming = [occurrence for occurrence in timeline if begin <= occurrence.start <= finish]
     # A window that stays open for weeks counts as opening once a day.
-    openings = tuple(map(_start, split_long_occurrences(upcoming)))
+    openings = tuple(each.start for each in split_long_occurrences(upcoming))
     return WindowFigures(
         openings=openings,
         period=max(map(sub, openings[1:], openings), default=HORIZON),
@@ -166,7 +180,7 @@ def _cached_figures(windows: Windows, day: int) -> WindowFigures:
 
 
 @lru_cache(maxsize=256)
-def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ...]:
+def _timeline(windows: Windows, day: int, horizons: int) -> OpenTime:
     """Return the periods in which a maintenance window is open, sorted and with overlaps merged.
 
     The result covers ``horizons`` times 54 weeks, starting on ``day`` (a ``date.toordinal()`` number).
@@ -179,13 +193,13 @@ def _timeline(windows: Windows, day: int, horizons: int) -> tuple[Occurrence, ..
         for ordinal in range(first, last)
         if (ordinal - 1) % 7 in window.days  # 0001-01-01, ordinal 1, was a Monday
     )
-    return merge_periods(unmerged)
+    return OpenTime(merge_periods(unmerged))
 
 
 def merge_periods(periods: Iterable[Occurrence]) -> tuple[Occurrence, ...]:
     """Return the periods in order of time, with those that overlap or touch as one."""
     merged: list[Occurrence] = []
-    for occurrence in sorted(periods, key=_start):
+    for occurrence in sorted(periods, key=lambda period: period.start):
         if merged and occurrence.start <= merged[-1].end:
             merged[-1] = Occurrence(merged[-1].start, max(occurrence.end, merged[-1].end))
         else:

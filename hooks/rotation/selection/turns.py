@@ -16,8 +16,8 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.backlog import DemandBuilder
-from hooks.rotation.policy.calendar import OpenTime
 from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts
+from hooks.rotation.policy.windows import OpenTime
 from hooks.rotation.selection.candidates import queue_key
 
 

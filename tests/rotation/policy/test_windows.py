@@ -14,7 +14,6 @@ from hooks.rotation.policy.windows import (
     HORIZON,
     Occurrence,
     WindowFigures,
-    is_continuous,
     next_opening,
     occurrences,
     open_occurrence,
@@ -237,7 +236,6 @@ HALVES = (window("UTC", ALL, "00:00", "12:00"), window("UTC", ALL, "12:00", "00:
 
 @pytest.mark.parametrize("windows", [ALWAYS, HALVES])
 def test_a_union_that_never_closes(windows: tuple[Window, ...]) -> None:
-    assert is_continuous(windows, NOW)
     assert next_opening(windows, NOW) is None
     assert window_figures(windows, NOW) == WindowFigures(
         timedelta(minutes=1), DAY, timedelta(0), continuous=True
