@@ -31,7 +31,12 @@ def require_below(bounds: Mapping[str, float], measure: Callable[[], Mapping[str
     while len(runs) < MOST_RUNS and not all(map(is_decided, bounds)):
         runs.append(measure())
     medians = _medians(runs)
-    assert {name: medians[name] for name, bound in bounds.items() if medians[name] >= bound} == {}
+    missed = [
+        f"{name} is {medians[name]:.3g} in {len(runs)} runs, but must be below {bound:g}"
+        for name, bound in bounds.items()
+        if medians[name] >= bound
+    ]
+    assert not missed, "; ".join(missed)
 
 
 def _medians(runs: Sequence[Mapping[str, float]]) -> dict[str, float]:

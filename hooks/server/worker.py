@@ -30,6 +30,7 @@ from hooks.server.error_responses import Busy, LargeBody, build_error_response
 from hooks.server.handshakes import Handshakes
 from hooks.server.incoming import IncomingRequest, Progress
 from hooks.server.limits import (
+    MAX_WAITING_ON_OTHER_ADDRESSES,
     SMALL_REQUEST,
     WaitingConnection,
     select_excess_connections,
@@ -248,6 +249,11 @@ class WholeRequestWorker(BufferedThreadWorker):
         This method runs between iterations of the event loop. The loop therefore never handles a socket
         event for a connection that this method has just closed.
         """
+        # This runs several times for each request, so the usual case must not list the idle connections.
+        if self.nr_conns <= MAX_WAITING_ON_OTHER_ADDRESSES and not any(
+            incoming.buffered_bytes for incoming in self._reading.values()
+        ):
+            return
         tls_address = None if self._handshakes is None else self._handshakes.server
         for conn in select_excess_connections(self._waiting_connections(), tls_address):
             self.log.debug(
