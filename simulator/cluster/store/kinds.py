@@ -33,6 +33,14 @@ STATEFULSETS: Final = Resource(
 )
 DAEMONSETS: Final = Resource(_APPS, "daemonsets", "DaemonSet", namespaced=True, has_status=True)
 JOBS: Final = Resource("batch/v1", "jobs", "Job", namespaced=True, has_status=True)
+CRONJOBS: Final = Resource("batch/v1", "cronjobs", "CronJob", namespaced=True, has_status=True)
+AUTOSCALERS: Final = Resource(
+    "autoscaling/v2",
+    "horizontalpodautoscalers",
+    "HorizontalPodAutoscaler",
+    namespaced=True,
+    has_status=True,
+)
 PODDISRUPTIONBUDGETS: Final = Resource(
     "policy/v1", "poddisruptionbudgets", "PodDisruptionBudget", namespaced=True, has_status=True
 )
@@ -110,6 +118,8 @@ SERVED: Final = (
     STATEFULSETS,
     DAEMONSETS,
     JOBS,
+    CRONJOBS,
+    AUTOSCALERS,
     PODDISRUPTIONBUDGETS,
     PRIORITYCLASSES,
     NODEPOOLS,
@@ -142,6 +152,7 @@ _BUILT_IN_GROUPS: Final = frozenset(
     {
         "",
         "apps",
+        "autoscaling",
         "batch",
         "policy",
         "scheduling.k8s.io",

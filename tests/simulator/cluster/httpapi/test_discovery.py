@@ -22,6 +22,7 @@ def test_groups_and_versions_are_listed(client: Client) -> None:
     assert [group["preferredVersion"]["groupVersion"] for group in groups] == [
         "apps/v1",
         "batch/v1",
+        "autoscaling/v2",
         "policy/v1",
         "scheduling.k8s.io/v1",
         "karpenter.sh/v1",
