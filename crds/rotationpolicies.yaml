@@ -429,11 +429,16 @@ spec:
                           default: false
                 jobs:
                   description: >-
-                    If set, a node is not rotated while it runs a Pod of a Job, unless the node is about to
-                    expire. Ahead of the rotation, noderotation closes such a node to new Pods with a
-                    NoSchedule taint, so that its Jobs come to an end.
+                    A node is not rotated while it runs a Pod that runs to completion, such as a Job's Pod,
+                    unless the node is about to expire. noderotation closes such a node to new Pods with a
+                    NoSchedule taint, so that its Jobs come to an end. Without this section, the node is
+                    closed only during a maintenance window, as with closeBefore: 0s.
                   type: object
                   properties:
+                    enabled:
+                      description: >-
+                        Set this to false to drain nodes without waiting for their Jobs. The default is true.
+                      type: boolean
                     closeBefore:
                       description: >-
                         How long before its rotation a node is closed to new Pods. Choose a little more than
@@ -442,8 +447,8 @@ spec:
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
                       x-kubernetes-validations:
-                        - rule: duration(self) >= duration('1us')
-                          message: closeBefore must be a duration greater than zero, such as 1h
+                        - rule: duration(self) >= duration('0s')
+                          message: closeBefore must be 0s or longer
                     maxClosedNodes:
                       description: >-
                         How many nodes of one NodePool may be closed at once, as a number or as a
@@ -528,17 +533,19 @@ spec:
                     onLastChance:
                       description: >-
                         What noderotation does if a node is about to expire but is not safe to drain, for
-                        example because of a PodDisruptionBudget. Rotate (the default) rotates the node
-                        anyway and emits a Warning Event. Expire leaves the node for Karpenter to delete
-                        when it expires.
+                        example because of a PodDisruptionBudget. Auto (the default) rotates the node in its
+                        last maintenance window only if Karpenter would have to force the same drain: the
+                        blocker will not end by itself, or the node expires within two hours. Rotate always
+                        rotates the node. Expire leaves the node for Karpenter to delete when it expires.
                       type: string
-                      enum: [Rotate, Expire]
+                      enum: [Auto, Rotate, Expire]
                     recoveryTimeout:
                       description: >-
                         How long the evicted workloads may take to become Ready again after the old node is
-                        gone. If they take longer, the rotation counts as failed. When the number of such
-                        failures in a row reaches failureThreshold, noderotation stops rotating the
-                        NodePool. The duration must be greater than zero. The default is 15m.
+                        gone. A Pod that started slowly before gets twice its earlier time, if that is
+                        longer. noderotation then skips the other nodes of a workload that has not
+                        recovered. If the new nodes are at fault, the rotation also counts towards
+                        failureThreshold. The duration must be greater than zero. The default is 15m.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$

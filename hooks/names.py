@@ -100,6 +100,12 @@ FOR_DRIFT: Final = PREFIX + "for-drift"
 SUCCESSOR_SIZE: Final = PREFIX + "successor-size"
 """The zone and approximate size of the node that the rotation needs. Written only with several lanes."""
 
+WAITING: Final = PREFIX + "waiting"
+"""Set when a drain only waits for blocked Pods, so that it no longer counts against ``parallelism``.
+
+The value has the short hashes of the workloads that the rotation still reserves, and may be empty.
+"""
+
 VERIFYING: Final = PREFIX + "verifying"
 """The workloads that the lane's last rotation moved, and how far they have recovered (JSON).
 
@@ -116,6 +122,9 @@ VERIFICATION_FAILED: Final = PREFIX + "verification-failed"
 The NodePool is halted while the number is at least ``failureThreshold``. ``noderotation resume`` removes
 this annotation.
 """
+
+UNRECOVERED: Final = PREFIX + "unrecovered"
+"""The workloads that did not recover after a rotation (JSON). Their other nodes are skipped."""
 
 DRIFT_PROBE: Final = PREFIX + "drift-probe"
 """The rotation that tests whether new nodes drift at once, and its result (JSON).
@@ -244,6 +253,7 @@ ARCH_LABEL: Final = "kubernetes.io/arch"
 OS_LABEL: Final = "kubernetes.io/os"
 INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
+APP_LABEL: Final = "app"
 APP_NAME_LABEL: Final = "app.kubernetes.io/name"
 APP_INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 POD_TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
@@ -321,6 +331,7 @@ ROTATION_STARTED: Final = "RotationStarted"
 ROTATION_COMPLETED: Final = "RotationCompleted"
 RENEWAL_COMPLETED: Final = "RenewalCompleted"
 ROTATION_POSTPONED: Final = "RotationPostponed"
+ROTATION_WAITING: Final = "RotationWaiting"
 WINDOW_MISSED: Final = "WindowMissed"
 LAST_CHANCE_TAKEN: Final = "LastChance"
 VERIFICATION_HAS_FAILED: Final = "VerificationFailed"
@@ -344,6 +355,7 @@ NORMAL_EVENTS: Final = frozenset(
         RENEWAL_COMPLETED,
         ROTATION_POSTPONED,
         ROTATION_RESUMED,
+        ROTATION_WAITING,
         NODE_CLOSED,
         NODE_REOPENED,
         SURGE_CLAMPED,

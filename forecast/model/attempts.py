@@ -75,8 +75,12 @@ class AttemptPredictor:
         # The hazards are checked again before the delete.
         policy, now = self._policy, self._forecast_start
         hazards = node.load.hazards_at(now)
-        last_chance = bool(hazards) and is_last_chance(policy, rotation.lane, rotation.claim, now)
-        blocked = blocking_hazard(hazards, policy.safety, last_chance=last_chance) is not None
+        last_chance = bool(hazards) and is_last_chance(
+            policy, rotation.lane, rotation.claim, hazards, now
+        )
+        blocked = bool(
+            blocking_hazard(hazards, policy, rotation.claim, now, last_chance=last_chance)
+        )
         fails, pull = node.has_unmovable_pods or blocked, current_pull(rotation.claim)
         if pull is None or fails:
             return self._simulate_surge(node, rotation.start, fails=fails)

@@ -28,7 +28,9 @@ def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reaso
     """Return why each Node with Pods that ``spec.jobs`` waits for is skipped, by Node name."""
     waits = {}
     for claim in obs.claims:
-        if policy.jobs is not None and awaited_pods(policy.jobs, fleet.pods_on(claim.node_name)):
+        if policy.closes_ahead and awaited_pods(
+            policy.jobs or Jobs(), fleet.pods_on(claim.node_name)
+        ):
             near = fleet.with_pdbs_for_node(claim.node_name)
             found = (
                 find_hazards(near, policy.safety, claim, obs.now) if policy.safety.enforce else []

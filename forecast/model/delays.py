@@ -8,8 +8,9 @@ from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.simulated_node import Cause, SimulatedNode
-from hooks.rotation.checks.hazards import HAZARD_REASONS, blocking_hazard
+from hooks.rotation.checks.hazards import HAZARD_REASONS, queued_for
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import Delay
 from hooks.rotation.model.reasons import Reason
@@ -48,7 +49,9 @@ class Delays:
         if skip is not None and skip.until is None and skip.reason.traits.delay is Delay.OWN:
             return causes.cause_of_blocker(skip)
         delay, hazards = self._longest(node, now), node.load.hazards_at(now)
-        never_forced = blocking_hazard(hazards, self._policy.safety, last_chance=True) is not None
+        never_forced = (
+            queued_for(self._policy, node.claim, hazards, node.due or now).not_before == NEVER
+        )
         if hazards and (never_forced or delay.code in HAZARD_REASONS):
             return causes.cause_of_hazards(hazards)
         return delay

@@ -12,7 +12,7 @@ from hooks.lazy import lazy
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
 from hooks.rotation.model.selectors import Selector, matches
@@ -43,6 +43,7 @@ class Fleet:
     """The Deployments, ReplicaSets, StatefulSets and Jobs in the input."""
     run_limits: Mapping[ControllerKey, datetime] = field(default_factory=dict)
     """When ``activeDeadlineSeconds`` stops a running Job or Pod, by namespace, kind and name."""
+    scalers: tuple[Autoscaler, ...] = ()
     pod_index: PodIndex = field(default_factory=lambda: PodIndex({}), compare=False, repr=False)
     """The index of ``pods``. Copies that keep ``pods`` share the index, and other copies get a new one."""
 
@@ -136,6 +137,10 @@ class Fleet:
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
         return tuple(self._budget_index.by_namespace.get(namespace, ()))
+
+    def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
+        """Return the HorizontalPodAutoscalers of a namespace."""
+        return tuple(each for each in self.scalers if each.namespace == namespace)
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Return the named controller from the input, or else infer the controller from its Pods.

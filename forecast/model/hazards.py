@@ -16,7 +16,8 @@ from typing import Final
 from forecast.model.closing import ClosingPredictor
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
-from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, find_hazards
+from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, find_hazards, queued_for
+from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy, Safety
@@ -130,13 +131,14 @@ class HazardPredictor:
                 break
         end = self._closing and self._closing.waits_until(node, now)
         if end and load.job_wait:
-            jobs = Hazard(load.job_wait, "The node's Jobs have not finished")
+            jobs = Hazard(load.job_wait, "The node's Jobs have not finished", outlook=LASTING)
             found.append(ExpectedHazard(jobs, None if end == NEVER else end))
         return found
 
-    def is_last_chance(self, claim: Claim, now: datetime) -> bool:
+    def is_last_chance(self, claim: Claim, hazards: Sequence[Hazard], now: datetime) -> bool:
         """Return whether the NodeClaim is on its last chance even if no other node waits."""
-        return self._begins(claim.name, [Queued(claim)], now, None).get(claim.name, NEVER) <= now
+        queued = queued_for(self._policy, claim, hazards, now)
+        return self._begins(claim.name, [queued], now, None).get(claim.name, NEVER) <= now
 
     def last_chances(
         self, queue: Sequence[Queued], now: datetime, rival: Claim | None

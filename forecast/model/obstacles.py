@@ -13,9 +13,9 @@ from forecast.model.causes import Meaning
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first
-from hooks.rotation.checks.hazards import Hazard, blocking_hazard
-from hooks.rotation.model.durations import format_human_duration
-from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.checks.hazards import Hazard, queued_for
+from hooks.rotation.model.durations import NEVER, format_human_duration
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
@@ -77,7 +77,7 @@ def find_obstacles(
     its Pods, its drain will delete Pods by force, or a Deployment with a single replica will have downtime.
     ``until`` is the end of the forecast.
     """
-    safety = Safety() if policy is None else policy.safety
+    rules = policy or DEFAULT_POLICY
     for node in nodes:
         pods = [pod.key for pod in fleet.pods_on(node.claim.node_name)]
         if node.skip_cause is not None:
@@ -88,7 +88,10 @@ def find_obstacles(
             for each in (() if node.skip_cause else node.load.hazards)
             if each.until is None or each.is_estimate or (node.due or until) < each.until
         ]
-        never_forced = blocking_hazard(hazards, safety, last_chance=True) is not None
+        never_forced = (
+            bool(hazards)
+            and queued_for(rules, node.claim, hazards, node.claim.created).not_before == NEVER
+        )
         if hazards and not node.claim.deleting:
             yield _hazard_obstacle(node, hazards, never_forced=never_forced)
         grace = duration_or_none(node.claim.termination_grace_period)

@@ -139,7 +139,7 @@ def _skipped_for_pods(
     """Yield a message for each of the ``nodes`` that is skipped because its drain would harm a Pod."""
     for node in nodes:
         hazards = () if node.skip_cause else node.load.hazards_at(now)
-        hazard = blocking_hazard(hazards, policy.safety, last_chance=False)
+        hazard = blocking_hazard(hazards, policy, node.claim, now, last_chance=False)
         if hazard is not None:
             yield f"NodeClaim {node.claim.name} is skipped for now. {causes.with_period(hazard.detail)}"
 

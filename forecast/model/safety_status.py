@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
-from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.checks.hazards import queued_for
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
-from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
 
@@ -79,11 +79,12 @@ def _skipped_nodes(
         if node.skip_cause is None and (found := node.load.hazards_at(now))
     }
     forcible = [
-        Queued(
-            node.claim, workloads=node.load.workloads, evictable=found[0].reason.traits.evictable
+        replace(
+            queued_for(policy, node.claim, found, now),
+            workloads=node.load.workloads,
+            evictable=found[0].reason.traits.evictable,
         )
         for node, found in hazards.items()
-        if blocking_hazard(found, policy.safety, last_chance=True) is None
     ]
     # A halted NodePool starts no rotation, not even on a last chance.
     begins = {} if halted else last_chances(policy, forcible, now)

@@ -177,8 +177,8 @@ class _Candidate(Candidate):
         return exceeded_limits(with_successors_of(obs.pool, beside), instance_capacity(self.claim))
 
     @override
-    def _on_own_last_chance(self) -> bool:
-        return self.search.hazards.is_last_chance(self.claim, self.situation.now)
+    def _on_own_last_chance(self, hazards: Sequence[Hazard]) -> bool:
+        return self.search.hazards.is_last_chance(self.claim, hazards, self.situation.now)
 
     @override
     def _plan_move(self) -> Move | None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Final, TypeAlias
 
 from hooks.cluster.errors import Conflict, NotFound, Refused
@@ -170,12 +171,17 @@ class Applier:
     def _close_or_reopen_node(self, write: CloseNode | ReopenNode) -> None:
         # A Node that keeps conflicting is left to the next sync, so that no rotation waits for it.
         if isinstance(write, CloseNode):
-            self._patch_node(write.node, lambda node: close_change(node, write.now))
+            self._patch_node(
+                write.node, lambda node: close_change(node, write.now, protect=write.protect)
+            )
             return
         try:
             self._patch_node(write.node, reopen_change)
         except _DeniedError:
             # A policy may forbid only the change of the label. The Node must not keep its taint for that.
+            for keys in PROTECTIONS:
+                with suppress(_DeniedError):
+                    self._patch_node(write.node, partial(_part_of_reopening, keys))
             with suppress(_DeniedError):
                 self._patch_node(write.node, lambda _: NodeChange(closed=False))
             raise
@@ -223,6 +229,10 @@ class Applier:
         except Conflict:
             return Reason.CONFLICT
         return None
+
+
+def _part_of_reopening(keys: tuple[str, ...], node: Node) -> NodeChange | None:
+    return part_of(reopen_change(node), keys)
 
 
 def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:

@@ -26,7 +26,7 @@ from hooks.drain.facts import is_opted_out
 from hooks.drain.rollout import find_obstacle
 from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment
-from hooks.protocol.controllers import parse_controller
+from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import (
     parse_daemon_set,
     parse_node,
@@ -39,7 +39,7 @@ from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volu
 from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 
@@ -107,6 +107,11 @@ class ApiReader:
         """Return the PodDisruptionBudgets of a namespace."""
         query = ListQuery(resources.PODDISRUPTIONBUDGETS, WHOLE_LIST_LIMIT, namespace)
         return self._list(parse_pdb, "a PodDisruptionBudget", query)
+
+    def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
+        """Return the HorizontalPodAutoscalers of a namespace."""
+        query = ListQuery(resources.AUTOSCALERS, WHOLE_LIST_LIMIT, namespace)
+        return self._list(parse_autoscaler, "a HorizontalPodAutoscaler", query)
 
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or "".

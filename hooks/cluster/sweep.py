@@ -214,8 +214,8 @@ def _unprotect_patch(obj: Json) -> list[Json]:
 def _and_reopen(obj: Json, patch: list[Json]) -> list[Json]:
     """Return ``patch`` with the operations added that reopen the Node ``obj`` if it is closed."""
     reopening = build_node_patch(obj, reopen_change(_parse_node(obj)))
-    # Both patches begin with the same test of the resourceVersion.
-    return patch + reopening[1:] if patch else reopening
+    # Both patches begin with the same test of the resourceVersion, and both may remove do-not-disrupt.
+    return patch + [operation for operation in reopening if operation not in patch]
 
 
 def _find_left_closed(editor: BulkEditor, nodes: Sequence[Json]) -> set[str]:

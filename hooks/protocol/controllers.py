@@ -1,4 +1,4 @@
-"""Parsing of Deployments, ReplicaSets, StatefulSets and Jobs into the numbers that show their health."""
+"""Parsing of Deployments, ReplicaSets, StatefulSets, Jobs and their autoscalers into numbers of Pods."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from pydantic import StrictBool, StrictInt
 from typing_extensions import TypedDict
 
 from hooks.protocol import placement
-from hooks.protocol.common_fields import ConditionShape, is_condition_true
-from hooks.protocol.core_shapes import SelectorShape
+from hooks.protocol.common_fields import ConditionDetail, is_condition_true
+from hooks.protocol.core_shapes import ObjectMeta, SelectorShape
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.pods import Autoscaler, Controller
 
 _JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
 
@@ -34,13 +34,36 @@ class _Status(TypedDict, total=False):
     active: StrictInt | None
     ready: StrictInt | None
     succeeded: StrictInt | None
-    conditions: list[ConditionShape] | None
+    conditions: list[ConditionDetail] | None
 
 
 class _Shape(TypedDict):
     metadata: _Meta
     spec: _Spec
     status: NotRequired[_Status | None]
+
+
+class _Target(TypedDict):
+    kind: str
+    name: str
+
+
+class _AutoscalerSpec(TypedDict):
+    scaleTargetRef: _Target
+    maxReplicas: StrictInt
+
+
+class _AutoscalerShape(TypedDict):
+    metadata: ObjectMeta
+    spec: _AutoscalerSpec
+
+
+def parse_autoscaler(value: object) -> Autoscaler:
+    """Parse a HorizontalPodAutoscaler, or raise ShapeError if ``value`` is not a valid one."""
+    shape = from_object(_AutoscalerShape, value)
+    meta, spec = shape["metadata"], shape["spec"]
+    target, namespace = spec["scaleTargetRef"], meta.get("namespace") or ""
+    return Autoscaler(meta["name"], namespace, target["kind"], target["name"], spec["maxReplicas"])
 
 
 def parse_controller(kind: str, value: object) -> Controller:
@@ -52,11 +75,17 @@ def parse_controller(kind: str, value: object) -> Controller:
     else:
         wanted = _one_if_unset(spec.get("replicas"))
         ready, existing = status.get("readyReplicas"), status.get("replicas")
+    failures = (
+        each.get("message") or each.get("reason") or ""
+        for each in status.get("conditions") or ()
+        if each["type"] == "ReplicaFailure" and each["status"] == "True"
+    )
     return Controller(
         selector=placement.selector(spec.get("selector")),
         wanted=0 if shape["metadata"].get("deletionTimestamp") else wanted,
         ready=ready or 0,
         unready=max((existing or 0) - (ready or 0), 0),
+        problem=next(failures, ""),
     )
 
 

@@ -116,6 +116,10 @@ def parse_pdb(value: object) -> Budget:
         min_pods=min_available if isinstance(min_available, int) else 0,
         stale=stale,
         labels=meta.get("labels") or {},
+        opens_with_more_pods=not (allows_none or sync_failed or expects_none),
+        owner=next((f"{o['kind']} {o['name']}" for o in meta.get("ownerReferences") or ()), ""),
+        created=parse_timestamp(meta.get("creationTimestamp")),
+        changed=transition_time(status.get("conditions"), "DisruptionAllowed"),
     )
 
 
@@ -163,6 +167,10 @@ def pod_from(shape: PodShape) -> Pod:
     pod_level = spec.get("resources") or {}
     affinity = spec.get("affinity") or {}
     owner = _controller(meta.get("ownerReferences"))
+    states = (
+        *(status.get("initContainerStatuses") or ()),
+        *(status.get("containerStatuses") or ()),
+    )
     return Pod(
         name=meta["name"],
         namespace=meta.get("namespace") or "",
@@ -202,7 +210,8 @@ def pod_from(shape: PodShape) -> Pod:
         volumes=placement.volumes(spec, meta),
         foreign_controller=owner.get("apiVersion") not in _BUILTIN_API_VERSIONS,
         assigned_at_creation=_was_assigned_at_creation(shape),
-        restarted=any(each.get("restartCount") for each in status.get("containerStatuses") or ()),
+        restarts=sum(each.get("restartCount") or 0 for each in states),
+        problem=_waiting_reason(states),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
@@ -221,6 +230,14 @@ def pod_from(shape: PodShape) -> Pod:
             for entry in status.get("conditions") or ()
         ),
     )
+
+
+def _waiting_reason(states: Iterable[ResourceStatus]) -> str:
+    """Return the reason and the message of the first container that is waiting, or ""."""
+    for state in states:
+        if waiting := (state.get("state") or {}).get("waiting"):
+            return ": ".join(filter(None, (waiting.get("reason"), waiting.get("message"))))
+    return ""
 
 
 def _was_assigned_at_creation(shape: PodShape) -> bool:

@@ -49,7 +49,14 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision
+from hooks.rotation.model.records import (
+    NOTHING_UNRECOVERED,
+    DriftProbe,
+    Failures,
+    Move,
+    Revision,
+    Unrecovered,
+)
 from hooks.rotation.model.selectors import Requirement
 
 _REGISTERED: Final = "Registered"
@@ -74,6 +81,7 @@ _RECORDS: Final[Mapping[str, Any]] = {
     **{lane_key(lane, names.VERIFYING): Move for lane in range(1, MAX_LANES + 1)},
     names.LAST_VERIFIED: Move,
     names.VERIFICATION_FAILED: Failures,
+    names.UNRECOVERED: Unrecovered,
     names.DRIFT_PROBE: DriftProbe,
 }
 """The type of each JSON annotation that blocks the NodePool if it is invalid."""
@@ -234,6 +242,8 @@ def pool_from(shape: PoolShape) -> Pool:
         renewed_before=annotations.get("renewed_before"),
         last_verified=valid_record(Move, annotations.get("last_verified")),
         failures=valid_record(Failures, annotations.get("failures")),
+        unrecovered=valid_record(Unrecovered, annotations.get("unrecovered"))
+        or NOTHING_UNRECOVERED,
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
         ahead_until=parse_timestamp(annotations.get("ahead_until")),

@@ -15,11 +15,17 @@ from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, LANE_KEYS, STORED_FI
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Move
 
+
+def _parse_hashes(text: str) -> frozenset[str]:
+    return frozenset(text.split(",") if text else ())
+
+
 _PARSERS: Final[Mapping[object, Callable[[str], Any]]] = {
     str | None: lambda text: text or None,
     ParsedTime: parse_timestamp,
     Mode: lambda text: next((mode for mode in Mode if mode == text), Mode.SURGE),
-    frozenset[str]: lambda text: frozenset(text.split(",") if text else ()),
+    frozenset[str]: _parse_hashes,
+    frozenset[str] | None: _parse_hashes,
     Move | None: partial(valid_record, Move),
 }
 """The function that parses an annotation's value, for each type of field other than ``bool``."""

@@ -44,7 +44,16 @@ from hooks.protocol.unknown_fields import fields_of, unknown_field_message
 from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Jobs, Policy, Safety, Window
+from hooks.rotation.model.policy import (
+    Exclusion,
+    InvalidPolicy,
+    Jobs,
+    OnLastChance,
+    Policy,
+    Safety,
+    Window,
+    default_jobs,
+)
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy
 from hooks.rotation.policy.windows import WEEKDAY_NAMES
@@ -168,6 +177,7 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
 
 def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Policy:
     surge, recreate = spec.surge, spec.strategy == "Recreate"
+    safety = _safety(spec.safety or SafetySpec())
     return Policy(
         name=name,
         selector=_selector(spec.node_pool_selector),
@@ -196,9 +206,9 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         recreate=recreate,
         rotate_drifted=bool(spec.rotate_drifted),
         rotate_ahead=bool(spec.rotate_ahead),
-        safety=_safety(spec.safety or SafetySpec()),
+        safety=safety,
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,
-        jobs=None if spec.jobs is None else _jobs(spec.jobs),
+        jobs=default_jobs(safety) if spec.jobs is None else _jobs(spec.jobs),
     )
 
 
@@ -206,7 +216,7 @@ def _safety(part: SafetySpec) -> Safety:
     default, soak, budgets = Safety(), part.canary_soak, part.operator_managed_budgets
     return Safety(
         enforce=part.workload_checks != "Warn",
-        rotate_on_last_chance=part.on_last_chance != "Expire",
+        on_last_chance=OnLastChance(part.on_last_chance or default.on_last_chance),
         recovery_timeout=_optional_duration(part.recovery_timeout) or default.recovery_timeout,
         canary_soak=default.canary_soak if soak is None else parse_duration(soak),
         failure_threshold=part.failure_threshold or default.failure_threshold,
@@ -222,10 +232,12 @@ def _pre_pull(part: PrePullSpec) -> PrePull:
     )
 
 
-def _jobs(part: JobsSpec) -> Jobs:
-    default, limit = Jobs(), part.max_closed_nodes
+def _jobs(part: JobsSpec) -> Jobs | None:
+    if part.enabled is False:
+        return None
+    default, limit, lead = Jobs(), part.max_closed_nodes, part.close_before
     return Jobs(
-        close_before=_optional_duration(part.close_before) or default.close_before,
+        close_before=default.close_before if lead is None else parse_duration(lead),
         selector=None if part.pod_selector is None else _selector(part.pod_selector),
         max_closed=default.max_closed if limit is None else int(str(limit).removesuffix("%")),
         is_percentage=not isinstance(limit, int),

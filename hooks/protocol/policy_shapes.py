@@ -235,7 +235,9 @@ class SafetySpec(PolicyModel):
     """The ``spec.safety`` of a RotationPolicy. The class ``Safety`` has the defaults."""
 
     workload_checks: Literal["Enforce", "Warn"] | None = Field(default=None, alias="workloadChecks")
-    on_last_chance: Literal["Rotate", "Expire"] | None = Field(default=None, alias="onLastChance")
+    on_last_chance: Literal["Auto", "Rotate", "Expire"] | None = Field(
+        default=None, alias="onLastChance"
+    )
     recovery_timeout: PositiveDuration | None = Field(default=None, alias="recoveryTimeout")
     canary_soak: NonNegativeDuration | None = Field(default=None, alias="canarySoak")
     failure_threshold: Annotated[int, Field(ge=1, le=100)] | None = Field(
@@ -249,7 +251,8 @@ class SafetySpec(PolicyModel):
 class JobsSpec(PolicyModel):
     """The ``spec.jobs`` of a RotationPolicy. The class ``Jobs`` has the defaults."""
 
-    close_before: PositiveDuration | None = Field(default=None, alias="closeBefore")
+    enabled: bool | None = None
+    close_before: NonNegativeDuration | None = Field(default=None, alias="closeBefore")
     pod_selector: LabelSelector | None = Field(default=None, alias="podSelector")
     max_closed_nodes: NodeCount | None = Field(default=None, alias="maxClosedNodes")
 

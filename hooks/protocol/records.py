@@ -16,9 +16,9 @@ from pydantic import ValidationError
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import DriftProbe, Failures, Move
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Unrecovered
 
-Record = TypeVar("Record", Move, Failures, DriftProbe, PullRecord)
+Record = TypeVar("Record", Move, Failures, Unrecovered, DriftProbe, PullRecord)
 
 STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
@@ -42,6 +42,8 @@ def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be 
 
 
 def _has_valid_times(value: object) -> bool:
+    if isinstance(value, Unrecovered):
+        return all(map(_has_valid_times, value.broken))
     if is_dataclass(value):
         return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
     return not isinstance(value, datetime) or (

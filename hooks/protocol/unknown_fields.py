@@ -42,12 +42,6 @@ def misplaced_field_advice(name: str, place: str, fields: Fields) -> str:
     valid_paths = [
         f"{other}.{name}".lstrip(".") for other, names in fields.items() if name in names
     ]
-    if (place, name) == ("spec.jobs", "enabled"):
-        # Moving this field to another section would turn on a different feature.
-        return (
-            "is not a known field. Remove the field, because spec.jobs applies whenever it is"
-            " present. To use only the defaults, write `jobs: {}`"
-        )
     if valid_paths:
         return f"is in the wrong place. Move the field to {' or '.join(valid_paths)}"
     hint = suggestions.field_name_hint(name, fields.get(place, ()))

@@ -39,8 +39,8 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
-from hooks.rotation.steps.halt import update_halt
 from hooks.rotation.steps.registration import record_registration
+from hooks.rotation.steps.setbacks import record_setbacks
 from hooks.rotation.steps.start import begin, give_way
 from hooks.rotation.steps.verify import review_rotations
 
@@ -387,7 +387,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
     review = review_rotations(view, decision)
     return (
         review.upkeep
-        + update_halt(view, review)
+        + record_setbacks(view, decision, review)
         + review_drift_probe(view)
         + record_registration(view.obs)
         + report_missed_windows(view)

@@ -56,6 +56,11 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  # The hook server checks whether an autoscaler can add the Pod that a PodDisruptionBudget needs in order to
+  # allow an eviction. It does not force such a workload through its PodDisruptionBudget.
+  - apiGroups: [autoscaling]
+    resources: [horizontalpodautoscalers]
+    verbs: [list]
   # The hook server lists DaemonSets to estimate the capacity that they need on a new node. It gets a
   # DaemonSet to check whether the DaemonSet should run on the new node.
   - apiGroups: [apps]

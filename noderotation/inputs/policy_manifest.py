@@ -17,8 +17,9 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
     if spec.get("jobs", {}) is None:
         yield warning(
             ObjectCode.SETTING_IGNORED,
-            "spec.jobs has no value (null). The API server drops the field, so rotations do not wait "
-            "for Jobs. To wait for Jobs with the default settings, write `jobs: {}`.",
+            "spec.jobs has no value (null). The API server drops the field, so no node is closed "
+            "ahead of its window. To close nodes an hour ahead, write `jobs: {}`. To turn off the wait "
+            "for Jobs, write `jobs: {enabled: false}`.",
             "spec.jobs",
         )
     pre_pull = mapping_at(spec, "prePull")

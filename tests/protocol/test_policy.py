@@ -8,7 +8,15 @@ import pytest
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.codes import ObjectCode, fatal
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Jobs, Policy, Safety, Window
+from hooks.rotation.model.policy import (
+    Exclusion,
+    InvalidPolicy,
+    Jobs,
+    OnLastChance,
+    Policy,
+    Safety,
+    Window,
+)
 from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.policy.findings import policy_findings
 from tests.protocol.policies import NOW, Case, good, refused, wrong
@@ -52,7 +60,7 @@ def test_the_two_required_fields_are_enough() -> None:
         fallback=False,
         safety=Safety(
             enforce=True,
-            rotate_on_last_chance=True,
+            on_last_chance=OnLastChance.AUTO,
             recovery_timeout=timedelta(minutes=15),
             canary_soak=timedelta(minutes=5),
             failure_threshold=1,
@@ -124,7 +132,7 @@ def test_every_field_is_read() -> None:
         jobs=Jobs(timedelta(hours=2), Selector((("spark-role", "executor"),)), 25),
         safety=Safety(
             enforce=False,
-            rotate_on_last_chance=False,
+            on_last_chance=OnLastChance.EXPIRE,
             recovery_timeout=timedelta(minutes=45),
             canary_soak=timedelta(0),
             failure_threshold=100,

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from hooks.rotation.health.recovery import count_before_drain
+from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
@@ -33,14 +33,15 @@ def plan_move(
 
     Without ``successor``, the record assumes the revision that the NodePool's next node is expected to have.
     """
-    workloads = tuple(count_before_drain(reader, claim.node_name))
+    workloads = tuple(count_before_drain(reader, claim.node_name, obs.now))
     if not workloads:
         return None
     revision = expected_revision(obs) if successor is None else successor.revision
     soak = policy.safety.canary_soak
     proven = proven_at(reader, obs.claims, revision, soak, obs.now, first=claim.name)
-    # After a failed verification, nodes are drained one at a time until a rotation succeeds.
-    unproven = proven is None or proven > obs.now or obs.pool.failures is not None
+    unproven = proven is None or proven > obs.now
+    # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
+    canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)
     started = claim.started_at if successor is not None else None
     return Move(
         claim=claim.name,
@@ -51,7 +52,10 @@ def plan_move(
         successor="" if successor is None else successor.node_name,
         template=obs.pool.template_hash,
         surge=mode is Mode.SURGE,
-        canary=unproven and policy.safety.enforce,
+        canary=canary,
+        proven=None if canary == unproven else not unproven,
+        outdated=claim.drifted and revision in {None, claim.revision},
+        startups=slow_startups(reader.pods_on(claim.node_name)),
         drifted=successor is not None and successor.drifted,
     )
 

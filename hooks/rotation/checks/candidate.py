@@ -6,7 +6,7 @@ cluster, and predicts those attributes of a :class:`Candidate` that would be slo
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from typing import Self
 
@@ -16,7 +16,7 @@ from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_c
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.model.blockers import load_key
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
@@ -71,6 +71,8 @@ class PoolSituation:
     def __init__(self, obs: Observation, policy: Policy, still_drains: str | None = None) -> None:
         self.policy, self.still_drains, self.suspended = policy, still_drains, obs.suspended
         self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
+        self.rotated_claim = obs.lane.anchor
+        """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
     @lazy
     def timetable(self) -> Timetable:
@@ -267,14 +269,15 @@ class Candidate:
         in_its_place = self.mode is not Mode.SURGE
         return limits_blocking_successor(obs, self.reader, self.claim, in_its_place=in_its_place)
 
-    @lazy
-    def last_chance(self) -> bool:
-        """Whether waiting longer would make this node, or a node queued behind it, miss its deadline."""
-        return self.pressed_by_queue or self._on_own_last_chance()
+    def is_on_last_chance(self, hazards: Sequence[Hazard]) -> bool:
+        """Return whether waiting would make this node, or a node queued behind it, miss its deadline."""
+        if sum(lane.is_waiting for lane in self.situation.other_lanes) >= MAX_WAITING:
+            return False
+        return self.pressed_by_queue or self._on_own_last_chance(hazards)
 
-    def _on_own_last_chance(self) -> bool:
-        situation = self.situation
-        return is_last_chance(situation.policy, situation.lane, self.claim, situation.now)
+    def _on_own_last_chance(self, hazards: Sequence[Hazard]) -> bool:
+        own = self.situation
+        return is_last_chance(own.policy, own.lane, self.claim, hazards, own.now)
 
     @lazy
     def only_drifted(self) -> bool:

@@ -6,6 +6,7 @@ have finished, and if the Pods that are kept off the Node can run elsewhere.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -14,7 +15,13 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Candidate, Situation
-from hooks.rotation.checks.hazards import blocking_hazard, find_hazards
+from hooks.rotation.checks.hazards import (
+    Hazard,
+    blocking_hazard,
+    find_hazards,
+    job_hazards,
+    queued_for,
+)
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
 from hooks.rotation.checks.node_checks import backoff_is_over
 from hooks.rotation.checks.workload_checks import workloads_not_reserved
@@ -25,8 +32,11 @@ from hooks.rotation.model.nodes import Node, Taint
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import CachingReader, Reader
-from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.workloads import is_disrupted
+from hooks.rotation.successor.node_fit import term_matches_pod
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
@@ -35,6 +45,7 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 AT_LIMITS: Final = "the NodePool's spec.limits do not allow another node of this size"
 MIN_CLOSED_TIME: Final = timedelta(minutes=5)
 """How long a Node stays closed before an unhealthy workload reopens it, because health can flicker."""
+_MAX_PENDING_PODS: Final = 100
 _TAINT: Final = (Taint(names.CLOSED, "NoSchedule"),)
 _STOPPING_CHECKS: Final = tuple(check for check in start.POOL_CHECKS if check.reopens)
 
@@ -72,7 +83,8 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
         return ClosingCheck(obstacle)
     since = _busy_since(candidate, jobs)
     needs_closing = node.closed or since is not None
-    return ClosingCheck(_stranded_pod(rest) if needs_closing else "", since)
+    obstacle = (_stranded_pod(rest) or _stranded_follower(candidate, jobs)) if needs_closing else ""
+    return ClosingCheck(obstacle, since, is_idle=node.closed and since is None)
 
 
 class _WithoutAwaitedPods(CachingReader):
@@ -103,20 +115,23 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     if not safety.enforce or (since is not None and obs.now - since < MIN_CLOSED_TIME):
         return ""
     hazards = find_hazards(candidate.reader, safety, candidate.claim, obs.now)
-    forced = bool(hazards) and _nears_last_chance(candidate, jobs)
-    hazard = blocking_hazard(hazards, safety, last_chance=forced)
+    policy, soon = candidate.situation.policy, add_clamped(obs.now, jobs.close_before)
+    forced = bool(hazards) and _nears_last_chance(candidate, jobs, hazards)
+    hazard = blocking_hazard(hazards, policy, candidate.claim, soon, last_chance=forced)
     # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
     if hazard is None or (since is not None and workloads_not_reserved(candidate)):
         return ""
     return f"the node is skipped for another reason ({hazard.reason})"
 
 
-def _nears_last_chance(candidate: Candidate, jobs: Jobs) -> bool:
-    """Return whether the node will be rotated within ``closeBefore``, whatever its Pods do."""
+def _nears_last_chance(candidate: Candidate, jobs: Jobs, hazards: Sequence[Hazard]) -> bool:
+    """Return whether the node will be rotated within ``closeBefore``, in spite of the hazards."""
     policy, now = candidate.situation.policy, candidate.situation.now
-    begins = last_chances(policy, (Queued(candidate.claim),), now).values()
+    begins = last_chances(
+        policy, (queued_for(policy, candidate.claim, hazards, now),), now
+    ).values()
     soon = add_clamped(now, jobs.close_before)
-    return policy.safety.rotate_on_last_chance and any(at <= soon for at in begins)
+    return any(at <= soon for at in begins)
 
 
 def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
@@ -126,7 +141,8 @@ def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
     kept_away = [pod for pod in pods if first_untolerated_taint(pod, _TAINT)]
     if not pods or (not node.closed and (node.unschedulable or not kept_away)):
         return None
-    if _nears_last_chance(candidate, jobs):
+    hazards = job_hazards(candidate.reader, candidate.situation.policy, candidate.claim, now)
+    if _nears_last_chance(candidate, jobs, hazards):
         # The node does not wait for its long Jobs any more. Closing it still saves the short ones.
         return now
     if len(kept_away) < len(pods):
@@ -151,6 +167,21 @@ def _stranded_pod(candidate: Candidate) -> str:
             and daemon_runs_on(template, node, other_taints)
         ):
             return f"DaemonSet {template.key} needs to start its Pod on the node"
+    return ""
+
+
+def _stranded_follower(candidate: Candidate, jobs: Jobs) -> str:
+    """Return a clause that names a Pod that must run beside a Pod of this Node, or "".
+
+    The steps of a pipeline can be tied to one node in this way. The next step would stay Pending.
+    """
+    here = [pod for pod in candidate.pods if is_disrupted(pod)]
+    pending = candidate.reader.unscheduled_pods(None, Selector(), _MAX_PENDING_PODS)
+    for pod in (*awaited_pods(jobs, here), *pending):
+        terms = (term for term in pod.affinity if term.topology_key == names.HOSTNAME_LABEL)
+        follows = any(term_matches_pod(term, other) for term in terms for other in here)
+        if follows and first_untolerated_taint(pod, _TAINT):
+            return f"the required Pod affinity of Pod {pod.key} ties it to this node"
     return ""
 
 

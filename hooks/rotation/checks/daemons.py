@@ -4,23 +4,32 @@ from __future__ import annotations
 
 from hooks.rotation.checks.drain_blockers import join_for_event
 from hooks.rotation.checks.hazards import Hazard, health_unknown
-from hooks.rotation.model.nodes import Node
+from hooks.rotation.health.controllers import REVISION_HASH_LABEL, version_of
+from hooks.rotation.health.evidence import version_fails_on_old_node
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 
 
-def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
+def daemon_hazard(reader: Reader, claim: Claim, host: Node) -> Hazard | None:
     """Return a hazard if a DaemonSet is Ready on the old node but not on the new Node ``host``, else None."""
+    old_node = claim.node_name
     working = {_owner(pod): pod for pod in reader.pods_on(old_node) if pod.is_daemon and pod.ready}
     on_host = [pod for pod in reader.pods_on(host.name) if pod.is_daemon] if working else []
-    present, ready = set(map(_owner, on_host)), {_owner(pod) for pod in on_host if pod.ready}
+    present = {_owner(pod): pod for pod in sorted(on_host, key=lambda pod: pod.ready)}
     try:
         failing = [
             f"{pod.controller_kind} {pod.namespace}/{pod.controller_name}"
             for owner, pod in sorted(working.items())
-            if owner not in ready and (owner in present or _belongs_on(reader, pod, host))
+            if (
+                _fails_there(reader, claim, pod, present[owner], host)
+                if owner in present
+                else _belongs_on(reader, pod, host)
+            )
         ]
     except ReadTimeoutError:
         raise
@@ -38,6 +47,29 @@ def daemon_hazard(reader: Reader, old_node: str, host: Node) -> Hazard | None:
 
 def _owner(pod: Pod) -> tuple[str, str, str]:
     return pod.namespace, pod.controller_kind, pod.controller_name
+
+
+def _fails_there(reader: Reader, claim: Claim, old: Pod, new: Pod, host: Node) -> bool:
+    """Return whether the Pod ``new`` is not Ready, and its DaemonSet's rollout does not explain that."""
+    version = version_of(new)
+    if new.ready or version is None or version == version_of(old):
+        return not new.ready
+    try:
+        pods = reader.active_pods(new.namespace, Selector(((REVISION_HASH_LABEL, version),)))
+    except ListTooLongError:
+        return True
+
+    def is_old(name: str) -> bool:
+        revision = _revision_of(reader, reader.node(name))
+        return revision == claim.revision or revision != _revision_of(reader, host)
+
+    siblings = (pod for pod in pods if _owner(pod) == _owner(new))
+    return not version_fails_on_old_node(new, siblings, is_old)
+
+
+def _revision_of(reader: Reader, node: Node | None) -> Revision | None:
+    owner = reader.claim(node.owner_claim) if node is not None and node.owner_claim else None
+    return None if owner is None else owner.revision
 
 
 def _belongs_on(reader: Reader, pod: Pod, host: Node) -> bool:

@@ -1,14 +1,14 @@
 """Finds the Pods that a drain of their node would harm if it began now.
 
 A drain is harmful if Karpenter would have to force-delete a Pod, or if the drain would take Pods from a
-workload that is already degraded. Such a node is skipped until its last chance. The checks run before a
-rotation starts, and again immediately before the old NodeClaim is deleted.
+workload that is already degraded. Such a node is skipped, unless its last chance overrides that. The checks
+run before a rotation starts, and again immediately before the old NodeClaim is deleted.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Final
@@ -19,7 +19,17 @@ from hooks.rotation.checks.drain_blockers import (
     join_for_event,
     pods_to_drain,
 )
-from hooks.rotation.checks.jobs import awaited_pods
+from hooks.rotation.checks.jobs import awaited_pods, cut_short_until
+from hooks.rotation.checks.lasting import (
+    LASTING,
+    UNKNOWN,
+    Outlook,
+    forced_by_karpenter,
+    outlook_of_age,
+    outlook_of_budgets,
+    outlook_of_protection,
+    outlook_of_shortage,
+)
 from hooks.rotation.health.controllers import (
     belongs_to,
     read_health,
@@ -27,19 +37,25 @@ from hooks.rotation.health.controllers import (
     workloads_of_pods,
 )
 from hooks.rotation.health.groups import peers_of
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped, format_timestamp
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
-from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.policy import OnLastChance, Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
+from hooks.rotation.policy.schedule import deadline
 
 HAZARD_REASONS: Final = tuple(reason for reason in Reason if reason.traits.harm)
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
+JOB_REASONS: Final = frozenset({Reason.JOB_RUNNING, Reason.JOB_PROTECTED})
+_MAX_DOUBT_LENGTH: Final = 250
 _TOLERATED_SHARE: Final = Fraction(1, 4)
 """The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
+IMMINENT_EXPIRY: Final = timedelta(hours=2)
+"""How long before a node's expiry ``onLastChance: Auto`` starts the drain that Karpenter is about to."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +66,9 @@ class Hazard:
     detail: str
     pod: str = ""
     """The Pod as ``namespace/name``, or "" if the hazard is not about a single Pod."""
+    outlook: Outlook = field(default=UNKNOWN, compare=False)
+    since: datetime | None = field(default=None, compare=False)
+    """When an awaited Pod started. A Pod that has only just started may finish within seconds."""
 
 
 def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Hazard]:
@@ -60,7 +79,7 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)
         try:
-            found += _eviction_hazards(reader, safety, pod, pods, budgets)
+            found += _eviction_hazards(reader, safety, pod, pods, budgets, now)
         except ReadTimeoutError:
             raise
         except ReadError as error:
@@ -68,18 +87,32 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
     return sorted(found, key=lambda hazard: HAZARD_REASONS.index(hazard.reason))
 
 
-def job_hazards(reader: Reader, policy: Policy, claim: Claim) -> list[Hazard]:
-    """Return a hazard for each Pod on the NodeClaim's Node that ``spec.jobs`` lets finish."""
+def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> list[Hazard]:
+    """Return a hazard for each Pod on the NodeClaim's Node that the rotation lets finish."""
     if policy.jobs is None:
         return []
-    pods = awaited_pods(policy.jobs, reader.pods_on(claim.node_name))
-    return [_hazard(Reason.JOB_RUNNING, pod, "has not finished") for pod in pods]
+    pods, found = reader.pods_on(claim.node_name), []
+    for pod in awaited_pods(policy.jobs, pods):
+        since = pod.started if isinstance(pod.started, datetime) else now
+        # Nothing protects the Pod, so the last chance overrides the wait.
+        found.append(
+            Hazard(Reason.JOB_RUNNING, f"Pod {pod.key} has not finished", pod.key, LASTING, since)
+        )
+    for pod in sorted((pod for pod in pods if pod.deleting), key=lambda pod: pod.key):
+        if now < (cut_short_until(pod, claim) or now) and isinstance(pod.ends_by, datetime):
+            why = (
+                f"is Terminating, and its grace period lasts until {format_timestamp(pod.ends_by)}"
+            )
+            in_time = Outlook(NEVER, "the grace period ends before Karpenter would stop the Pod")
+            outlook = LASTING if pod.ends_by > forced_by_karpenter(claim) else in_time
+            found.append(_hazard(Reason.JOB_RUNNING, pod, why, outlook))
+    return found
 
 
 def hazards_under(policy: Policy, reader: Reader, claim: Claim, now: datetime) -> list[Hazard]:
     """Return the hazards for which the policy can postpone the drain of the NodeClaim's Node."""
     found = find_hazards(reader, policy.safety, claim, now) if policy.safety.enforce else []
-    return found + job_hazards(reader, policy, claim)
+    return found + job_hazards(reader, policy, claim, now)
 
 
 def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
@@ -88,46 +121,79 @@ def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
     return Hazard(Reason.HEALTH_UNKNOWN, detail, pod)
 
 
+def forcible_from(hazards: Sequence[Hazard], safety: Safety, claim: Claim) -> datetime:
+    """Return the time from which the node's last chance may override all of the hazards, or NEVER."""
+    if safety.on_last_chance is OnLastChance.EXPIRE or not all(
+        each.reason.traits.forcible for each in hazards
+    ):
+        return NEVER
+    if safety.on_last_chance is OnLastChance.ROTATE:
+        return ALWAYS
+    expiry = deadline(claim)
+    imminent = NEVER if expiry is None else add_clamped(expiry, -IMMINENT_EXPIRY)
+    return min(imminent, max((each.outlook.lasting_from for each in hazards), default=ALWAYS))
+
+
+def queued_for(policy: Policy, claim: Claim, hazards: Sequence[Hazard], now: datetime) -> Queued:
+    """Return the entry by which the last chance of a node with these hazards is computed."""
+    allowed = forcible_from(hazards, policy.safety, claim)
+    evictable = all(each.reason.traits.evictable for each in hazards)
+    first = first_forced_start(policy, claim, allowed, now)
+    return Queued(claim, evictable=evictable, not_before=first)
+
+
 def blocking_hazard(
-    hazards: Sequence[Hazard], safety: Safety, *, last_chance: bool
+    hazards: Sequence[Hazard], policy: Policy, claim: Claim, now: datetime, *, last_chance: bool
 ) -> Hazard | None:
     """Return one summary of the hazards that block the drain under the policy, or None if none does."""
-    forced = last_chance and safety.rotate_on_last_chance
-    blocking = [each for each in hazards if not (forced and each.reason.traits.forcible)]
-    if not safety.enforce:
+    blocking = [
+        each
+        for each in hazards
+        if not (last_chance and forcible_from((each,), policy.safety, claim) <= now)
         # A user who sets spec.jobs has asked for this wait, whatever workloadChecks says.
-        blocking = [each for each in blocking if each.reason is Reason.JOB_RUNNING]
+        if policy.safety.enforce or each.reason is Reason.JOB_RUNNING
+    ]
     if not blocking:
         return None
     reason = blocking[0].reason
-    if not reason.traits.forcible:
-        outlook = (
+    details = join_for_event([each.detail for each in blocking])
+    advice = reason.traits.event_advice or reason.traits.advice.removesuffix(".")
+    return Hazard(reason, f"{details}. {describe_outlook(blocking, policy, claim, now)}. {advice}")
+
+
+def describe_outlook(hazards: Sequence[Hazard], policy: Policy, claim: Claim, now: datetime) -> str:
+    """Return a sentence that says what happens to the node if the hazards are still there at its end."""
+    postpones = "noderotation postpones the node's rotation while this lasts"
+    if not hazards[0].reason.traits.forcible:
+        return (
             "noderotation does not drain the node while the Pod is running and protected. Karpenter"
             " still drains the node when the node expires"
         )
-    elif safety.rotate_on_last_chance:
-        outlook = (
-            "noderotation postpones the node's rotation while this lasts, but rotates the node "
-            "anyway if it is about to expire"
-        )
-    else:
-        outlook = (
-            "noderotation postpones the node's rotation while this lasts, even if the node "
-            "expires first (onLastChance: Expire)"
-        )
-    details = join_for_event([each.detail for each in blocking])
-    advice = reason.traits.event_advice or reason.traits.advice.removesuffix(".")
-    return Hazard(reason, f"{details}. {outlook}. {advice}")
+    if policy.safety.on_last_chance is OnLastChance.EXPIRE:
+        return f"{postpones}, even if the node expires first (onLastChance: Expire)"
+    if deadline(claim) is None:
+        return postpones
+    if queued_for(policy, claim, hazards, now).not_before < NEVER:
+        return f"{postpones}, but rotates the node anyway if it is about to expire"
+    doubt = max(hazards, key=lambda each: each.outlook.lasting_from).outlook.doubt
+    because = f", because {doubt[:_MAX_DOUBT_LENGTH]}" if doubt else ""
+    return (
+        f"noderotation will not force the drain{because}. If this lasts, Karpenter expires the node"
+    )
 
 
-def is_last_chance(policy: Policy, lane: Lane, claim: Claim, now: datetime) -> bool:
-    """Return whether the NodeClaim is on its last chance, now or as recorded at its start."""
+def is_last_chance(
+    policy: Policy, lane: Lane, claim: Claim, hazards: Sequence[Hazard], now: datetime
+) -> bool:
+    """Return whether a NodeClaim with these hazards is on its last chance, now or as at its start."""
     # The record also covers the queue behind the node, which only the selection can see.
-    return lane.last_chance == claim.name or bool(on_last_chance(policy, (Queued(claim),), now))
+    return lane.last_chance == claim.name or bool(
+        on_last_chance(policy, (queued_for(policy, claim, hazards, now),), now)
+    )
 
 
-def _hazard(reason: Reason, pod: Pod, predicate: str) -> Hazard:
-    return Hazard(reason, f"Pod {pod.key} {predicate}", pod.key)
+def _hazard(reason: Reason, pod: Pod, predicate: str, outlook: Outlook = UNKNOWN) -> Hazard:
+    return Hazard(reason, f"Pod {pod.key} {predicate}", pod.key, outlook)
 
 
 def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazard]:
@@ -139,11 +205,16 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
     protection = do_not_disrupt_blocker(pod, add_clamped(now, max(grace - pod.grace, ZERO)))
     if protection:
         reason = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.POD_PROTECTED
-        yield _hazard(reason, pod, f"has {protection}")
+        yield _hazard(reason, pod, f"has {protection}", outlook_of_protection(pod, claim))
 
 
 def _eviction_hazards(
-    reader: Reader, safety: Safety, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
+    reader: Reader,
+    safety: Safety,
+    pod: Pod,
+    pods: Sequence[Pod],
+    budgets: Sequence[Budget],
+    now: datetime,
 ) -> Iterator[Hazard]:
     """Yield the reasons why evicting ``pod`` would fail, or would hurt its workload.
 
@@ -157,15 +228,33 @@ def _eviction_hazards(
     if len(matching) > 1:
         pdb_names = ", ".join(sorted(budget.name for budget in matching))
         why = f"matches {len(matching)} PodDisruptionBudgets ({pdb_names}) and cannot be evicted"
-        yield _hazard(refusal, pod, why)
+        yield _hazard(refusal, pod, why, outlook_of_budgets(reader, matching, now))
     elif binding and binding[0].stale:
         why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
         yield _hazard(Reason.HEALTH_UNKNOWN, pod, f"may not be safe to evict, because {why}")
     elif binding and binding[0].allowed <= 0:
         why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
-        yield _hazard(refusal, pod, f"is covered by {why}")
+        yield _hazard(
+            refusal, pod, f"is covered by {why}", outlook_of_budgets(reader, binding, now)
+        )
     elif ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
-        yield from _degradation_hazards(reader, pod, pods, binding)
+        yield from _unrecovered_hazards(reader, pod) or _degradation_hazards(
+            reader, pod, pods, binding
+        )
+
+
+def _unrecovered_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
+    """Return a hazard if the Pod's workload still lacks the Pods that an earlier rotation moved."""
+    recorded = (each for pool in reader.pools() for each in pool.unrecovered.broken)
+    broken = next((each for each in recorded if belongs_to(pod, each.workload)), None)
+    if broken is None or not missing_pods(reader, broken.workload, broken.started):
+        return []
+    why = (
+        f"belongs to {broken.workload.title}, which has not recovered from the rotation of"
+        f" NodeClaim {broken.claim}"
+    )
+    outlook = outlook_of_age(broken.started, "the workload may recover")
+    return [_hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook)]
 
 
 def _degradation_hazards(
@@ -196,4 +285,5 @@ def _degradation_hazards(
             else f"a group of {len(workloads)} related workloads"
         )
         why = f"{title}, which has only {ready} of {wanted} Pods Ready"
-        yield _hazard(Reason.WORKLOAD_DEGRADED, pod, f"belongs to {why}")
+        outlook = outlook_of_shortage(other for health in healths for other in health.pods)
+        yield _hazard(Reason.WORKLOAD_DEGRADED, pod, f"belongs to {why}", outlook)

@@ -1,9 +1,12 @@
-"""Finds the Pods that a rotation waits for under ``spec.jobs``."""
+"""Finds the Pods that a rotation lets finish before it drains their node."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from datetime import datetime, timedelta
 
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.selectors import matches
@@ -11,15 +14,28 @@ from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 
 def is_awaited(jobs: Jobs, pod: Pod) -> bool:
-    """Return whether the Pod is unfinished, and belongs to a Job or matches ``podSelector``."""
+    """Return whether the Pod is unfinished, and runs to completion or matches ``podSelector``."""
     # A Pod that tolerates Karpenter's taint is not evicted. It still counts, because it dies with the node.
     if pod.phase in FINISHED_PHASES or pod.deleting:
         return False
-    # These Pods stay for as long as their node does, so even a broad selector must not match them.
-    if pod.is_daemon or pod.mirror or pod.surge_for is not None:
+    if _stays_with_its_node(pod):
         return False
     selected = jobs.selector is not None and matches(jobs.selector, pod.labels)
-    return selected or pod.controller_kind == "Job"
+    return selected or pod.runs_to_completion
+
+
+def _stays_with_its_node(pod: Pod) -> bool:
+    # Even a broad selector must not match these Pods.
+    return pod.is_daemon or pod.mirror or pod.surge_for is not None
+
+
+def cut_short_until(pod: Pod, claim: Claim) -> datetime | None:
+    """Return until when a drain would cut a Terminating Pod's own grace period short, or None."""
+    grace, end = claim.termination_grace_period, pod.ends_by
+    if not isinstance(grace, timedelta) or not isinstance(end, datetime):
+        return None
+    gone = pod.phase in FINISHED_PHASES or _stays_with_its_node(pod)
+    return None if gone else add_clamped(end, -grace)
 
 
 def awaited_pods(jobs: Jobs, pods: Iterable[Pod]) -> list[Pod]:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.hazards import blocking_hazard, health_unknown
+from hooks.rotation.checks.hazards import blocking_hazard, forcible_from, health_unknown
 from hooks.rotation.checks.replacements import (
     UNSCHEDULED_SAMPLE,
     blocker_for_unscheduled,
@@ -43,9 +43,13 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     except ReadError as error:
         unknown = health_unknown(f"the workloads on Node {candidate.claim.node_name}", error)
     # Recreate waits for unscheduled Pods whether or not the policy enforces the other safety checks.
-    safety = replace(policy.safety, enforce=True)
-    hazard = blocking_hazard((unknown,), safety, last_chance=candidate.last_chance)
-    return None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
+    enforced = replace(policy, safety=replace(policy.safety, enforce=True))
+    last_chance = candidate.is_on_last_chance((unknown,))
+    hazard = blocking_hazard((unknown,), enforced, candidate.claim, now, last_chance=last_chance)
+    if hazard is None:
+        return None
+    allowed = forcible_from((unknown,), policy.safety, candidate.claim)
+    return replace(polled(hazard.reason, now + POLL_DELAY, hazard.detail), forcible_from=allowed)
 
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drift import drifted_early
-from hooks.rotation.checks.hazards import blocking_hazard
+from hooks.rotation.checks.hazards import JOB_REASONS, blocking_hazard, forcible_from
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import NEVER, format_timestamp
+from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -118,7 +119,12 @@ def drain_can_end(candidate: Candidate) -> StartBlocker | None:
     problem = candidate.drain_problem()
     if problem is None:
         return None
-    return StartBlocker(Reason.DRAIN_CANNOT_END, detail=problem, skip=SkipReason.ENDLESS_DRAIN)
+    return StartBlocker(
+        Reason.DRAIN_CANNOT_END,
+        detail=problem,
+        skip=SkipReason.ENDLESS_DRAIN,
+        awaits_jobs=not candidate.has_held_pods(),
+    )
 
 
 def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
@@ -142,7 +148,9 @@ def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
     situation, hazards = candidate.situation, candidate.hazards()
     if not hazards:
         return None
-    hazard = blocking_hazard(hazards, situation.policy.safety, last_chance=candidate.last_chance)
+    policy, claim, now = situation.policy, candidate.claim, situation.now
+    last_chance = candidate.is_on_last_chance(hazards)
+    hazard = blocking_hazard(hazards, policy, claim, now, last_chance=last_chance)
     if hazard is None:
         return None
     # Right after a rotation, a PodDisruptionBudget's status may only be catching up.
@@ -150,4 +158,11 @@ def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
     recent = any(isinstance(at, datetime) and situation.now - at < POLL_DELAY * 6 for at in ends)
     # The last Job of a closed Node can finish at any moment, and that causes no sync.
     delay = SHORT_RESYNC_DELAY if recent else POLL_DELAY * (1 if candidate.node.closed else 3)
-    return polled(hazard.reason, situation.now + delay, hazard.detail)
+    # A Job that has run for seconds is likely to finish within seconds.
+    age = now - min(each.since or ALWAYS for each in hazards)
+    blocker = polled(hazard.reason, now + min(delay, max(age, SHORT_RESYNC_DELAY)), hazard.detail)
+    return replace(
+        blocker,
+        forcible_from=forcible_from(hazards, policy.safety, claim),
+        awaits_jobs=any(each.reason in JOB_REASONS for each in hazards),
+    )

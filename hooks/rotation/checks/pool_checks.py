@@ -70,9 +70,9 @@ def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
 
 
 def not_halted(situation: PoolSituation) -> StartBlocker | None:
-    """Return a blocker while the NodePool is halted because rotations failed verification, else None."""
+    """Return a blocker while the NodePool is halted, unless the lane rotates the halt's trial."""
     pool, failures = situation.pool.name, halt_of(situation.pool, situation.policy)
-    if failures is None:
+    if failures is None or (failures.trial and situation.rotated_claim == failures.trial):
         return None
     why = (
         "workloads or the new node were unhealthy after an earlier rotation (to continue, fix the node"

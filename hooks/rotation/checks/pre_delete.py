@@ -106,8 +106,8 @@ def find_reason_to_wait(
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))
     hazards = hazards_under(write.policy, reader, claim, write.now)
-    last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, write.now)
-    hazard = blocking_hazard(hazards, safety, last_chance=last_chance)
+    last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, hazards, write.now)
+    hazard = blocking_hazard(hazards, write.policy, claim, write.now, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 
@@ -135,7 +135,7 @@ def _check_successor_node(
             "The placeholder Pod, which reserves capacity for the old node's Pods, has moved "
             f"to Node {host.name}",
         )
-    hazard = daemon_hazard(reader, claim.node_name, host)
+    hazard = daemon_hazard(reader, claim, host)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 

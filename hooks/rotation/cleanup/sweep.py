@@ -29,6 +29,7 @@ POOL_KEYS: Final = (
     names.AWAITED,
     names.LAST_VERIFIED,
     names.VERIFICATION_FAILED,
+    names.UNRECOVERED,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,
     names.AHEAD_UNTIL,
@@ -91,7 +92,7 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
 def is_left_closed(
     node: Node, pools: Sequence[Pool], policies: tuple[Policy | InvalidPolicy, ...]
 ) -> bool:
-    """Return whether a closed Node has no NodePool with ``spec.jobs`` whose syncs would look after it."""
+    """Return whether a closed Node has no NodePool that waits for Jobs and would look after it."""
     # Other Nodes stay closed, because a restart of the hook server must not let new Jobs onto them.
     owners = (
         p for p in pools if p.name == node.labels.get(names.NODEPOOL_LABEL) and not p.deleting

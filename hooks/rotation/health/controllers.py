@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from hooks import names
@@ -16,6 +16,8 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 MAX_COUNTED_PODS: Final = 50
 """The number of replicas above which the controller's status is used instead of a list of its Pods."""
+REVISION_HASH_LABEL: Final = "controller-revision-hash"
+_VERSION_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, REVISION_HASH_LABEL)
 APP_LABELS: Final = (names.APP_NAME_LABEL, names.APP_INSTANCE_LABEL)
 
 
@@ -28,6 +30,8 @@ class Health:
     ready: int = 0
     unready: int = 0
     """The number of Pods that exist and are not Ready. Terminating Pods do not count."""
+    pods: Sequence[Pod] = field(default=(), compare=False)
+    """The Pods that were counted. This is empty if the numbers come from the controller's status."""
 
     @property
     def size(self) -> int:
@@ -56,7 +60,7 @@ def identifying_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
     """Return labels that all Pods of the Pod's controller can be expected to have."""
     # Most operators label their Pods with the name of the custom resource, as in `cnpg.io/cluster: db`.
     named = [key for key, value in pod.labels.items() if value == pod.controller_name]
-    keys = sorted(named)[:1] or [key for key in (*APP_LABELS, "app") if key in pod.labels]
+    keys = sorted(named)[:1] or [key for key in (*APP_LABELS, names.APP_LABEL) if key in pod.labels]
     return tuple((key, pod.labels[key]) for key in keys)
 
 
@@ -64,6 +68,11 @@ def workloads_of_pods(pods: Iterable[Pod]) -> list[Workload]:
     """Return the controllers of the given Pods, each once and sorted."""
     found = {each.identity: each for pod in pods if (each := workload_of(pod)) is not None}
     return [found[identity] for identity in sorted(found)]
+
+
+def version_of(pod: Pod) -> str | None:
+    """Return the hash of the template from which the Pod was created, or None if it has no such label."""
+    return next((pod.labels[key] for key in _VERSION_LABELS if key in pod.labels), None)
 
 
 def belongs_to(pod: Pod, workload: Workload) -> bool:
@@ -109,4 +118,4 @@ def read_health(reader: Reader, workload: Workload) -> Health:
 
 def _count(wanted: int | None, pods: list[Pod]) -> Health:
     ready = sum(pod.ready for pod in pods)
-    return Health(wanted, ready, len(pods) - ready)
+    return Health(wanted, ready, len(pods) - ready, pods)

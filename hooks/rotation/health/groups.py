@@ -4,7 +4,8 @@ Within a namespace, Pods form a group if:
 
 - they have the same value of the label ``noderotation.io/workload``,
 - they belong to StatefulSets or custom controllers, and share ``app.kubernetes.io/name`` and
-  ``app.kubernetes.io/instance``, or
+  ``app.kubernetes.io/instance``,
+- they belong to StatefulSets, lack those two labels, and share the label ``app``, or
 - they repel each other by required anti-affinity.
 """
 
@@ -34,6 +35,8 @@ def group_labels(pod: Pod) -> Iterator[tuple[tuple[str, str], ...]]:
     )
     if stateful and all(key in pod.labels for key in APP_LABELS):
         yield tuple((key, pod.labels[key]) for key in APP_LABELS)
+    elif pod.controller_kind == "StatefulSet" and names.APP_LABEL in pod.labels:
+        yield ((names.APP_LABEL, pod.labels[names.APP_LABEL]),)
 
 
 def repelled_pods(reader: Reader, pod: Pod) -> Iterator[Pod]:

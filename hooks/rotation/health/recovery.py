@@ -1,4 +1,4 @@
-"""Decides whether the workloads that a rotation moved have recovered, and whose fault it is if not."""
+"""Decides whether the workloads that a rotation moved have recovered, and quotes the cause if not."""
 
 from __future__ import annotations
 
@@ -7,30 +7,39 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks import names
 from hooks.rotation.health.controllers import (
     belongs_to,
     read_health,
     read_pods,
     ready_pods_to_move,
+    version_of,
+    workload_of,
     workloads_of_pods,
 )
-from hooks.rotation.health.revisions import proven_at
-from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
-from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.records import Move, Workload
 
-_TEMPLATE_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, "controller-revision-hash")
-_MAX_PODS_EXAMINED: Final = 100
+SLOW_STARTUP: Final = timedelta(minutes=5)
+MAX_STARTUP: Final = timedelta(hours=3)
+"""A Pod that turned Ready later than this after its creation is taken to have been Ready before."""
+_MANY_RESTARTS: Final = 10
+_RECENTLY: Final = timedelta(hours=1)
+_MAX_QUOTE_LENGTH: Final = 200
 
 
-def count_before_drain(reader: Reader, node: str) -> Iterator[Workload]:
-    """Yield each workload that has a Ready Pod on the Node, with its current numbers of Pods."""
+def is_stable(pod: Pod, now: datetime) -> bool:
+    """Return whether the Pod has not been restarting, so that a failure after its move means something."""
+    if pod.restarts <= 1:
+        return True
+    return pod.restarts < _MANY_RESTARTS and not changed_after(pod, now - _RECENTLY)
+
+
+def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Workload]:
+    """Yield each workload that has a stable, Ready Pod on the Node, with its current numbers of Pods."""
     # A Pod whose template names its node cannot recover anywhere else.
     pods = (p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation)
-    for workload in workloads_of_pods(pods):
+    for workload in workloads_of_pods(pod for pod in pods if is_stable(pod, now)):
         try:
             health = read_health(reader, workload)
         except ReadTimeoutError:
@@ -40,7 +49,19 @@ def count_before_drain(reader: Reader, node: str) -> Iterator[Workload]:
             # there is no count to compare with afterwards.
             continue
         if health.size:
-            yield workload._replace(ready=max(health.ready, 1), unready=health.unready)
+            ready = health.ready - sum(pod.ready and not is_stable(pod, now) for pod in health.pods)
+            yield workload._replace(ready=max(ready, 1), unready=health.unready)
+
+
+def slow_startups(pods: Iterable[Pod]) -> tuple[tuple[str, int], ...]:
+    """Return the title of each workload whose Pods started slowly, with the seconds of the slowest Pod."""
+    found: dict[str, int] = {}
+    for pod in ready_pods_to_move(pods):
+        if isinstance(pod.ready_since, datetime) and isinstance(pod.created, datetime):
+            took = pod.ready_since - pod.created
+            if SLOW_STARTUP < took <= MAX_STARTUP and (workload := workload_of(pod)):
+                found[workload.title] = max(found.get(workload.title, 0), took.seconds)
+    return tuple(sorted(found.items()))
 
 
 def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
@@ -76,26 +97,32 @@ def has_relapsed(reader: Reader, move: Move, workload: Workload, recovered: date
 
     Pods that an autoscaler or a rollout has created since then do not count.
     """
-    return any(
+    return not workload.finite and any(
         not pod.ready and not _is_newer(pod, recovered)
-        for pod in _moved_pods(reader, move, workload)
+        for pod in moved_pods(reader, move, workload)
     )
 
 
 def may_be_crash_looping(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
     """Return whether a moved Pod has crashed before, and has only been Ready since after ``since``."""
-    return any(
-        (move.relapsed or pod.restarted) and _changed_after(pod, since)
-        for pod in _moved_pods(reader, move, workload)
+    return not workload.finite and any(
+        (move.relapsed or pod.restarts) and changed_after(pod, since)
+        for pod in moved_pods(reader, move, workload)
     )
 
 
-def _moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+def pods_after_move(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+    """Return the workload's Pods. For a very large workload, the successor's Pods stand for all."""
     try:
-        pods = [] if workload.finite else read_pods(reader, workload)
+        return read_pods(reader, workload)
     except ListTooLongError:
-        pods = [pod for pod in reader.pods_on(move.successor) if belongs_to(pod, workload)]
-    return [pod for pod in pods if _is_newer(pod, move.started)]
+        pods = reader.pods_on(move.successor) if move.successor else ()
+        return [pod for pod in pods if belongs_to(pod, workload) and not pod.deleting]
+
+
+def moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+    """Return those of the workload's Pods that were created since the rotation started."""
+    return [pod for pod in pods_after_move(reader, move, workload) if _is_newer(pod, move.started)]
 
 
 def has_scaled_down(reader: Reader, workload: Workload) -> bool:
@@ -106,90 +133,47 @@ def has_scaled_down(reader: Reader, workload: Workload) -> bool:
     return workload.labels is not None and not read_health(reader, workload).unready
 
 
-def fails_by_itself(
-    reader: Reader,
-    claims: Sequence[Claim],
-    move: Move,
-    workload: Workload,
-    now: datetime,
-    timeout: timedelta,
-    *,
-    suspects: frozenset[Revision],
-) -> bool:
-    """Return whether a workload that has not recovered fails for a reason other than the new nodes.
+def is_progressing(reader: Reader, move: Move, workload: Workload, recently: datetime) -> bool:
+    """Return whether a workload lacks Ready Pods only because it keeps replacing Pods that do start.
 
-    That is the case if its Pods fail on old nodes too, for example because of a broken rollout, or if a
-    rollout keeps replacing its Pods. A node with one of the revisions in ``suspects`` is not an old node,
-    even if an earlier rotation created it.
+    A StatefulSet lacks one Ready Pod throughout a rolling update, and a Job always has Pods that are just
+    starting. A Pod that was created before ``recently`` and is still not Ready is stuck.
     """
-    try:
-        pods = read_pods(reader, workload)
-    except ListTooLongError:
-        # The workload is very large, so the successor's Pods have to stand for it.
-        return not any(
-            not pod.ready and belongs_to(pod, workload) for pod in reader.pods_on(move.successor)
-        )
-    unready = [pod for pod in pods if not pod.ready][:_MAX_PODS_EXAMINED]
-    on_old = [pod for pod in unready if _is_on_old_node(reader, claims, move, pod, suspects)]
-    on_new = [pod for pod in unready if pod not in on_old]
-    if workload.finite:
-        # A Job always has Pods that are just starting. The evidence is a Pod that is stuck, or that
-        # every Pod on the successor has failed.
-        tried = {pod.phase for pod in reader.pods_on(move.successor) if belongs_to(pod, workload)}
-        only_failures = "Failed" in tried and "Succeeded" not in tried
-        return not only_failures and all(_is_newer(pod, now - timeout / 2) for pod in on_new)
-    if not on_new:
-        # Pods are missing. A StatefulSet, for one, creates none while an earlier Pod is not Ready.
-        return bool(on_old)
-    if _is_rolling_out(pods, move.completed or move.started, now - timeout / 2):
-        return True
-    broken_templates = {_template_of(pod) for pod in on_old} - {
-        _template_of(pod) for pod in pods if pod.ready
-    }
-    # A Pod that was failing on an old node before the drain excuses nothing, unless its whole rollout fails.
-    # Nor does one that has only just failed, perhaps under the load of the missing Pods.
-    lasting = [pod for pod in on_old if not _changed_after(pod, now - timeout / 2)]
-    return len(lasting) > workload.unready or all(
-        _template_of(pod) in broken_templates - {None} for pod in on_new
-    )
-
-
-def _is_rolling_out(pods: Sequence[Pod], drained: datetime, recently: datetime) -> bool:
-    """Return whether the Pods that are not Ready are only the latest ones of a rollout that progresses.
-
-    A StatefulSet lacks one Ready Pod throughout a rolling update, which can outlast ``recoveryTimeout``.
-    """
-    working = {_template_of(pod) for pod in pods if pod.ready and _is_newer(pod, drained)}
-    return all(
-        _is_newer(pod, recently) and _template_of(pod) in working - {None}
-        for pod in pods
-        if not pod.ready
-    )
-
-
-def _is_on_old_node(
-    reader: Reader, claims: Sequence[Claim], move: Move, pod: Pod, suspects: frozenset[Revision]
-) -> bool:
-    if pod.node_name in {"", move.successor}:
+    pods = pods_after_move(reader, move, workload)
+    unready = [pod for pod in pods if not pod.ready]
+    if not all(_is_newer(pod, recently) for pod in unready):
         return False
-    claim = next((claim for claim in claims if claim.node_name == pod.node_name), None)
-    if claim is not None:
-        if claim.created >= move.started or claim.revision in suspects:
-            return False
-        # A revision between the old and the new one may have the same fault, unless other Pods run on it.
-        return claim.revision == move.old or (
-            proven_at(reader, claims, claim.revision, ZERO, move.started, first=claim.name)
-            is not None
-        )
-    node = reader.node(pod.node_name)
-    return node is not None and isinstance(node.created, datetime) and node.created < move.started
+    if workload.finite:
+        return not has_only_failed(reader, move, workload)
+    drained = move.completed or move.started
+    working = {version_of(pod) for pod in pods if pod.ready and _is_newer(pod, drained)} - {None}
+    return bool(unready) and all(version_of(pod) in working for pod in unready)
 
 
-def _template_of(pod: Pod) -> str | None:
-    return next((pod.labels[key] for key in _TEMPLATE_LABELS if key in pod.labels), None)
+def has_only_failed(reader: Reader, move: Move, workload: Workload) -> bool:
+    """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
+    pods = reader.pods_on(move.successor) if move.successor else ()
+    phases = {pod.phase for pod in pods if belongs_to(pod, workload)}
+    return "Failed" in phases and "Succeeded" not in phases
 
 
-def _changed_after(pod: Pod, time: datetime) -> bool:
+def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:
+    """Return a sentence that quotes why the workload lacks Ready Pods, or "" if Kubernetes gives no cause."""
+    controller = None if workload.labels is not None else reader.controller(*workload.identity)
+    reports = [(workload.title, controller.problem)] if controller else []
+    unready = sorted((pod for pod in pods if not pod.ready), key=lambda pod: pod.key)
+    reports += [(f"Pod {pod.key}", pod.problem) for pod in unready]
+    reports += [
+        (f"Pod {pod.key}", message)
+        for pod in unready
+        for kind, status, message in pod.conditions
+        if kind in {"PodScheduled", "Ready"} and status != "True"
+    ]
+    quotes = (f'{who} reports "{text[:_MAX_QUOTE_LENGTH]}"' for who, text in reports if text)
+    return next(quotes, "")
+
+
+def changed_after(pod: Pod, time: datetime) -> bool:
     """Return whether the Pod was created, or its Ready condition last changed, after ``time``."""
     return _is_newer(pod, time) or (
         isinstance(pod.ready_since, datetime) and pod.ready_since > time

@@ -2,7 +2,8 @@
 
 A revision is a NodeClaim's image together with the hashes of its NodePool and its node class. It is proven
 when a Ready node of that revision has run a Ready workload Pod for the policy's ``canarySoak``. The proof is
-read from the cluster each time, and is not stored.
+read from the cluster each time, and is not stored. A Drifted node proves nothing, because it can differ from
+a new node in what no hash covers, such as its security groups, subnets or Kubernetes version.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Move, Revision
+from hooks.rotation.model.records import Revision
 
 _NODES_TO_READ: Final = 4
 """How many of the oldest nodes, and how many of the newest, are read in search of a proof."""
@@ -37,18 +38,6 @@ def expected_revision(obs: Observation) -> Revision | None:
     return None if newest is None else newest.revision
 
 
-def suspect_revisions(obs: Observation, move: Move) -> frozenset[Revision]:
-    """Return the new revisions that may be the reason why the workloads of ``move`` have not recovered.
-
-    These are the revisions that this rotation and the last failed rotation have moved Pods onto.
-    """
-    failures = obs.pool.failures
-    moves = (move,) if failures is None else (move, failures.move)
-    # Without a surge, the Pods can land on an existing node, and then no successor is recorded.
-    changes = ((each.old, each.new or expected_revision(obs)) for each in moves)
-    return frozenset(new for old, new in changes if new is not None and new != old)
-
-
 def proven_at(
     reader: Reader,
     claims: Iterable[Claim],
@@ -63,7 +52,7 @@ def proven_at(
     The NodeClaim named ``first`` is examined first. Name one whose Pods the sync has read already.
     """
     nodes = sorted(
-        (c for c in claims if c.revision == revision and c.ready and not c.deleting),
+        (c for c in claims if c.revision == revision and c.ready and not (c.deleting or c.drifted)),
         key=lambda claim: (claim.name != first, claim.created, claim.name),
     )
     earliest = None

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.rotation.model.closing import ClosingCheck
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.reasons import Reason, SkipReason
 
 
@@ -42,6 +43,10 @@ class StartBlocker:
     """The NodePool's limits, such as "cpu", that the new node would exceed."""
     held_by: HeldBy | None = None
     """How ``status.heldBy`` shows the blocker, if its reason and its detail are not enough."""
+    forcible_from: datetime = NEVER
+    """From when the policy lets the node's last chance override the blocker."""
+    awaits_jobs: bool = False
+    """Whether the node is skipped for Pods that run to completion, so that closing the node can help."""
 
     @property
     def counted_as(self) -> str:

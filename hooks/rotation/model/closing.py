@@ -14,5 +14,7 @@ class ClosingCheck:
     """Why the Node must be open, as a clause that follows "because". Empty if the Node may be closed."""
     busy_since: datetime | None = None
     """When the oldest Pod that the rotation waits for started, or None if closing would achieve nothing."""
+    is_idle: bool = False
+    """Whether the Node is closed, and is known to run no Pod that the rotation waits for."""
     until: datetime | None = None
     """When to read the Node again. None leaves that to the cache."""

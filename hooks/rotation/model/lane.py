@@ -6,9 +6,10 @@ lists of what to remove after a rotation or an uninstall are all derived from it
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from itertools import islice
 from typing import Annotated, Final, NamedTuple, get_args, get_type_hints
 
 from hooks import names
@@ -16,6 +17,8 @@ from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Move
 
 MAX_LANES: Final = 50
+MAX_WAITING: Final = 25
+"""The number of waiting rotations from which no node is forced, so that lanes remain for healthy nodes."""
 
 
 class Mode(StrEnum):
@@ -60,6 +63,8 @@ class Lane:
     last_chance: Annotated[str | None, Stored(names.LAST_CHANCE)] = None
     for_drift: Annotated[str | None, Stored(names.FOR_DRIFT)] = None
     successor_size: Annotated[str | None, Stored(names.SUCCESSOR_SIZE)] = None
+    waiting: Annotated[frozenset[str] | None, Stored(names.WAITING)] = None
+    """The workloads that a drain still reserves while it only waits, or None for any other rotation."""
     last_rotation_at: Annotated[
         ParsedTime, Stored(names.LAST_ROTATION_AT, outlives_rotation=True)
     ] = None
@@ -74,6 +79,18 @@ class Lane:
     def pending_verification(self) -> Move | None:
         """The lane's finished rotation if its workloads have not been verified yet, and otherwise None."""
         return self.verifying if self.verifying is not None and self.verifying.pending else None
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the lane only waits for Pods, and therefore does not count against ``parallelism``."""
+        if self.anchor is not None:
+            return self.waiting is not None and self.delete_decided
+        return self.verifying is not None and self.verifying.waiting
+
+    @property
+    def reserved(self) -> frozenset[str]:
+        """The workloads that the lane's rotation in progress keeps other rotations from disrupting."""
+        return self.waiting if self.waiting is not None and self.is_waiting else self.workloads
 
     def is_rotating(self, claim: str, uid: str) -> bool:
         """Return whether the lane's ``active-rotation`` annotation refers to this NodeClaim."""
@@ -93,6 +110,13 @@ ACTIVE_ROTATION_KEYS: Final = tuple(
     stored.key for _, stored in STORED_FIELDS.values() if not stored.outlives_rotation
 )
 """The annotations that are removed when a lane's rotation ends."""
+
+
+def working_lanes(lanes: Iterable[Lane], parallelism: int) -> list[Lane]:
+    """Return the lanes in which rotations start: the first ``parallelism`` lanes that are not waiting."""
+    known = {lane.number: lane for lane in lanes}
+    every = (known.get(number) or Lane(number) for number in range(1, MAX_LANES + 1))
+    return list(islice((lane for lane in every if not lane.is_waiting), parallelism))
 
 
 def lane_key(lane: int, key: str) -> str:

@@ -9,7 +9,13 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.parsed import ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
-from hooks.rotation.model.records import DriftProbe, Failures, Move
+from hooks.rotation.model.records import (
+    NOTHING_UNRECOVERED,
+    DriftProbe,
+    Failures,
+    Move,
+    Unrecovered,
+)
 from hooks.rotation.model.selectors import Requirement
 
 
@@ -33,6 +39,7 @@ class Pool:
     last_verified: Move | None = None
     failures: Failures | None = None
     """The ``verification-failed`` annotation."""
+    unrecovered: Unrecovered = NOTHING_UNRECOVERED
     drift_probe: DriftProbe | None = None
     registered_since: ParsedTime = None
     ahead_until: ParsedTime = None
@@ -73,6 +80,11 @@ class Pool:
     def active_lanes(self) -> list[Lane]:
         """The lanes that have a rotation in progress."""
         return [lane for lane in self.lanes if lane.anchor is not None]
+
+    @property
+    def is_under_suspicion(self) -> bool:
+        """Whether a rotation has left a workload or a node broken, and none has succeeded since."""
+        return self.failures is not None or any(each.suspect for each in self.unrecovered.broken)
 
     def lane(self, number: int) -> Lane:
         """Return the lane with this number. A lane without annotations is empty."""

@@ -163,7 +163,8 @@ class Node:
         return (
             self.surge_for is not None
             or self.surge_for_label is not None
-            or self.do_not_disrupt_owned
+            # The protection of a closed Node is removed when the Node is reopened.
+            or (self.do_not_disrupt_owned and not self.closed)
             or self.cordoned_by_us
             or self.avoided is not None
         )

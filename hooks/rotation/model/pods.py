@@ -128,8 +128,10 @@ class Pod:
     assigned_at_creation: bool = False
     """Whether the Pod was created with ``spec.nodeName``, so that the scheduler never placed it."""
     restarts_always: bool = True
-    restarted: bool = False
-    """Whether any container of the Pod has been restarted."""
+    restarts: int = 0
+    """How often the Pod's containers have been restarted."""
+    problem: str = ""
+    """The reason and message that the kubelet gives for a container that is waiting, or empty."""
     grace: timedelta = timedelta(0)
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None
@@ -183,6 +185,19 @@ class Controller:
     # The following two numbers come from the controller's status.
     ready: int = 0
     unready: int = 0
+    problem: str = ""
+    """The message of the ``ReplicaFailure`` condition, which says why no Pod can be created."""
+
+
+@dataclass(frozen=True, slots=True)
+class Autoscaler:
+    """A HorizontalPodAutoscaler, reduced to its target and its upper limit."""
+
+    name: str
+    namespace: str
+    target_kind: str
+    target_name: str
+    max_replicas: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,6 +225,13 @@ class Budget:
     stale: bool = False
     """Whether the status was computed for an earlier version of the PDB's spec."""
     labels: Mapping[str, str] = field(default_factory=dict)
+    opens_with_more_pods: bool = True
+    """False if the PDB would allow no eviction however many Pods it covered."""
+    owner: str = ""
+    """The kind and name of the PDB's owner, such as a database cluster, or empty."""
+    created: ParsedTime = None
+    changed: ParsedTime = None
+    """When the ``DisruptionAllowed`` condition last changed."""
 
 
 def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:

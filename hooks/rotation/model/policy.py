@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from enum import StrEnum
 from typing import Final
 
 from hooks.rotation.model.codes import Finding
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.selectors import Selector
 
@@ -34,13 +35,22 @@ class Exclusion:
     reason: str = ""
 
 
+class OnLastChance(StrEnum):
+    """What happens to a node that is still skipped for the sake of its Pods on its last chance."""
+
+    AUTO = "Auto"
+    """The node is drained only if Karpenter would have to force the same drain."""
+    ROTATE = "Rotate"
+    EXPIRE = "Expire"
+
+
 @dataclass(frozen=True, slots=True)
 class Safety:
     """A RotationPolicy's ``spec.safety``, with defaults applied."""
 
     enforce: bool = True
     """False for ``workloadChecks: Warn``, which reports problems but neither waits nor halts."""
-    rotate_on_last_chance: bool = True
+    on_last_chance: OnLastChance = OnLastChance.AUTO
     recovery_timeout: timedelta = timedelta(minutes=15)
     canary_soak: timedelta = timedelta(minutes=5)
     failure_threshold: int = 1
@@ -58,6 +68,15 @@ class Jobs:
     max_closed: int = 10
     is_percentage: bool = True
     """Whether ``max_closed`` is a percentage of the NodePool's nodes, and not a number of nodes."""
+
+
+DEFAULT_JOBS: Final = Jobs(close_before=ZERO)
+"""The settings of a policy without ``spec.jobs``: a node is closed only while its rotation waits."""
+
+
+def default_jobs(safety: Safety) -> Jobs | None:
+    """Return what a policy without ``spec.jobs`` means. With ``workloadChecks: Warn``, nothing waits."""
+    return DEFAULT_JOBS if safety.enforce else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,12 +117,18 @@ class Policy:
     safety: Safety = Safety()
     pre_pull: PrePull | None = None
     """The settings of the pre-pull, or None if it is not enabled."""
-    jobs: Jobs | None = None
+    jobs: Jobs | None = DEFAULT_JOBS
+    """The settings of the wait for Jobs, or None if rotations do not wait."""
 
     @property
     def is_auto(self) -> bool:
         """Whether the policy has ``ageThreshold: auto``."""
         return self.age_threshold is None and not self.by_calendar
+
+    @property
+    def closes_ahead(self) -> bool:
+        """Whether nodes are closed to new Pods before their turn has come."""
+        return self.jobs is not None and bool(self.jobs.close_before)
 
     @property
     def may_forgo_successor(self) -> bool:

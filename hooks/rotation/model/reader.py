@@ -12,7 +12,7 @@ from typing import Final, ParamSpec, Protocol, TypeVar
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Budget, Controller, Pod, Volume, pdb_selects_pod
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume, pdb_selects_pod
 from hooks.rotation.model.selectors import Selector
 
 Asked = ParamSpec("Asked")
@@ -62,6 +62,9 @@ class Reader(Protocol):
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
+
+    def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
+        """Return the HorizontalPodAutoscalers of a namespace."""
 
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or ""."""
@@ -135,6 +138,7 @@ class CachingReader:
         self.pods_on = _cached(reader.pods_on)
         self.placeholder = _cached(reader.placeholder)
         self.budgets = _cached(reader.budgets)
+        self.autoscalers = _cached(reader.autoscalers)
         self.placeholder_rejection = reader.placeholder_rejection
         self.controller = _cached(reader.controller)
         self.active_pods = _cached(reader.active_pods)

@@ -76,6 +76,24 @@ class Move:
     """Whether a moved Pod has turned unready again during the soak, as a crash-looping Pod does."""
     drifted: bool = False
     """Whether the successor was Drifted from the beginning, so that its drift shows no change of image."""
+    proven: bool | None = None
+    """Whether the new revision was proven before the drain. It is stored only if ``canary`` misleads."""
+    outdated: bool = False
+    """Whether the old node was Drifted, so that it differs from a new node of the same revision."""
+    startups: tuple[tuple[str, int], ...] = ()
+    """The title of each workload that starts slowly, and the seconds that its Pods needed."""
+    waiting: bool = False
+    """Whether only slow workloads are awaited, so that the rotation does not count as a running one."""
+
+    @property
+    def tests_revision(self) -> bool:
+        """Whether the Pods moved onto a revision that was not proven before the drain."""
+        return self.canary if self.proven is None else not self.proven
+
+    @property
+    def changes_revision(self) -> bool:
+        """Whether the new node differs from the old node in its image, template or node class."""
+        return self.outdated or self.new != self.old
 
     @property
     def pending(self) -> bool:
@@ -97,6 +115,37 @@ class Failures:
     """The instance type of the successor."""
     deadline: datetime | None = None
     """When the next node of the NodePool expires. The RotationPolicy's status shows this time."""
+    cause: str = ""
+    """What Kubernetes reports about one of the workloads, or empty."""
+    trial: str = ""
+    """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
+
+
+@dataclass(frozen=True, slots=True)
+class Broken:
+    """A workload that did not recover after a rotation."""
+
+    workload: Workload
+    claim: str
+    """The name of the rotation's old NodeClaim."""
+    started: datetime
+    """When the rotation started."""
+    cause: str = ""
+    """What Kubernetes reports about the workload's Pods, or empty."""
+    groups: tuple[str, ...] = ()
+    """The short hashes of the workload's PDBs and groups. Workloads that share one are related."""
+    suspect: bool = False
+    """Whether the new nodes may be the cause: no rotation has succeeded since, and no failure is counted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Unrecovered:
+    """The workloads that rotations have broken, oldest first."""
+
+    broken: tuple[Broken, ...] = ()
+
+
+NOTHING_UNRECOVERED: Final = Unrecovered()
 
 
 @dataclass(frozen=True, slots=True)

@@ -95,6 +95,8 @@ class CloseNode:
 
     node: str
     now: datetime
+    protect: bool = True
+    """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,10 +9,11 @@ from functools import cache, partial
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, ZERO, add_clamped
+from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
-from hooks.rotation.model.policy import Jobs, Policy
+from hooks.rotation.model.policy import Jobs, OnLastChance, Policy
 from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts, latest_starts
 from hooks.rotation.policy.due import is_requested, order_key, rotates_for_drift
 from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
@@ -80,7 +81,8 @@ class Backlog:
         matter = [e for e in loads if e.blocked or (e.workloads and policy.parallelism > 1)]
         if not matter:
             return self
-        demands, forces = {e.name: e for e in self.demands}, policy.safety.rotate_on_last_chance
+        demands = {e.name: e for e in self.demands}
+        forces = policy.safety.on_last_chance is not OnLastChance.EXPIRE
         skipped = [each for each in matter if each.blocked and policy.safety.enforce]
         forced = last_chances(policy, skipped, self.now, skipped[0].claim) if skipped else {}
         for load in matter:
@@ -118,7 +120,7 @@ def free_lanes(
 ) -> list[FreeLane]:
     """Return when each lane's rotation, its cooldown and the NodePool's pauses are expected to be over."""
     paused, free = _after(pool.last_failure_at, failure_pause(policy)), []
-    for lane in map(pool.lane, range(1, policy.parallelism + 1)):
+    for lane in working_lanes(pool.lanes, policy.parallelism) or [Lane()]:
         end = now if lane.anchor else lane.last_rotation_at
         if claim := claims.get(lane.anchor or ""):
             expected = expected_rotation_time(policy, claim.termination_grace_period)
@@ -135,7 +137,7 @@ def max_closed_nodes(jobs: Jobs, pool_size: int) -> int:
 
 def paced_by_jobs(policy: Policy, demands: list[Demand]) -> list[Demand]:
     """Return the demands at the pace that ``jobs.closeBefore`` and ``jobs.maxClosedNodes`` allow."""
-    if policy.jobs is None or not policy.rotate_ahead:
+    if policy.jobs is None or not (policy.closes_ahead and policy.rotate_ahead):
         return demands
     share = policy.parallelism / max_closed_nodes(policy.jobs, len(demands))
     closed = min(policy.jobs.close_before, HORIZON)

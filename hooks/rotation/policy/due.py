@@ -43,9 +43,10 @@ def has_drift_loop(pool: Pool) -> bool:
 
 
 def is_requested(pool: Pool, claim: Claim) -> bool:
-    """Return whether a user has requested the rotation of this NodeClaim."""
+    """Return whether a user has requested the rotation of this NodeClaim, or a halt needs it as a trial."""
     cutoff = pool.due_before
-    return claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
+    requested = claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
+    return requested or (pool.failures is not None and pool.failures.trial == claim.name)
 
 
 def order_key(claim: Claim) -> OrderKey:

@@ -11,13 +11,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.calendar import MIN_OPEN_TIME, calendar_of
+from hooks.rotation.model.policy import OnLastChance, Policy
+from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.capacity import Demand, latest_starts
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.schedule import expected_rotation_time, max_rotation_time
+from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.windows import OpenTime
 
@@ -33,6 +33,21 @@ class Queued:
     """The workloads on the node. Nodes that share a workload are rotated one after another."""
     evictable: bool = False
     """Whether nothing refuses the eviction of a skipped node's Pods, so that the drain is not slow."""
+    not_before: datetime = ALWAYS
+    """The time before which the node has no last chance. See :func:`first_forced_start`."""
+
+
+def first_forced_start(policy: Policy, claim: Claim, allowed: datetime, now: datetime) -> datetime:
+    """Return the earliest time at which a skipped node's last chance may begin, or NEVER.
+
+    ``allowed`` is the time from which the node's blockers may be overridden.
+    """
+    if allowed == NEVER or policy.safety.on_last_chance is not OnLastChance.AUTO:
+        return allowed
+    calendar = calendar_of(policy, now)
+    opens, _ = calendar.last_window(last_start(policy, claim))
+    first = max(allowed, opens)
+    return first if calendar.first_open(max(first, now)) < (deadline(claim) or ALWAYS) else NEVER
 
 
 def last_chances(
@@ -45,11 +60,16 @@ def last_chances(
     """
     calendar, waiting = calendar_of(policy, now), {each.claim.name: each for each in queue}
     demands = [
-        Demand(each.claim.name, latest, time_in_lane(policy, each), workloads=each.workloads)
+        Demand(
+            each.claim.name,
+            _latest_start(policy, calendar, each, latest),
+            time_in_lane(policy, each),
+            workloads=each.workloads,
+        )
         for each in sorted(waiting.values(), key=lambda each: order_key(each.claim))
-        if (latest := last_start(policy, each.claim)) < calendar.end
+        if (latest := last_start(policy, each.claim)) < calendar.end and each.not_before < NEVER
     ]
-    until = max((demand.latest for demand in demands), default=now)
+    until = max((last_start(policy, waiting[each.name].claim) for each in demands), default=now)
     time = OpenTime([p for p in calendar.between(now, until) if p.end - p.start >= MIN_OPEN_TIME])
     # A node that does not fit cannot be saved by waiting.
     begins = {demand.name: now for demand in demands}
@@ -59,7 +79,19 @@ def last_chances(
         other = Queued(rival or waiting[name].claim, blocked=rival is not None)
         opened = time.starts[bisect_right(time.starts, start) - 1]
         begins[name] = max(opened, add_clamped(start, -time_in_lane(policy, other)))
-    return begins
+    return {name: max(at, waiting[name].not_before) for name, at in begins.items()}
+
+
+def _latest_start(policy: Policy, calendar: Calendar, queued: Queued, last: datetime) -> datetime:
+    """Return ``last``, or with Auto the earlier start that keeps a forced deletion inside the window."""
+    slow = queued.blocked and not queued.evictable
+    if not slow or policy.safety.on_last_chance is not OnLastChance.AUTO:
+        return last
+    opens, latest = calendar.last_window(last)
+    window = calendar.period_at(latest)
+    longest = max_rotation_time(policy, queued.claim.termination_grace_period)
+    inside = last if window is None else add_clamped(window.end, -longest)
+    return min(last, max(inside, opens + MIN_OPEN_TIME))
 
 
 def on_last_chance(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from hooks import names
@@ -11,8 +12,8 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Workload
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.records import Broken, DriftProbe, Failures, Move
+from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
     MAX_MESSAGE,
@@ -61,21 +62,19 @@ def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) ->
 
 def failed_verification_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
     """Return the Warning that a rotation has failed verification."""
-    note = (
-        f"{describe_failure(failures)} Check the new node and its Pods. If the new image is the"
-        " cause, pin the last good image in the node class."
-    )
+    note = f"{describe_failure(failures)} Check the new node and its Pods."
     return move_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
 
 
 def not_recovered_event(
-    pool: Pool, move: Move, workloads: Sequence[Workload], now: datetime
+    pool: Pool, move: Move, broken: Sequence[Broken], now: datetime
 ) -> EmitEvent:
-    """Return the Warning about workloads that have not recovered, for a cause other than the new nodes."""
+    """Return the Warning about workloads that have not recovered, without evidence against the new nodes."""
+    causes = " ".join(f"{each.cause}." for each in [e for e in broken if e.cause][:2])
     note = (
-        f"{name_workloads(workloads)} did not recover after the rotation of NodeClaim "
-        f"{move.claim}. The new node does not seem to be the cause, so rotations in the NodePool "
-        "continue. Check the workload's Pods and its latest rollout."
+        f"{name_workloads([each.workload for each in broken])} did not recover after the rotation of"
+        f" NodeClaim {move.claim}. {causes or 'Kubernetes reports no cause.'} noderotation skips the"
+        " other nodes of a workload until the workload has recovered, and rotates the remaining nodes."
     )
     return move_event(pool, move, names.WORKLOAD_NOT_RECOVERED, note, now)
 
@@ -83,6 +82,9 @@ def not_recovered_event(
 def halted_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
     """Return the Warning that the NodePool is halted."""
     note = describe_halt(pool.name, failures)
+    if len(note.encode()) > MAX_NOTE_BYTES:
+        # The advice must not be cut off, and the VerificationFailed Event has quoted the cause.
+        note = describe_halt(pool.name, replace(failures, cause=""))
     return _repeated_event(pool, names.ROTATION_HALTED, failures.at, note, now)
 
 

@@ -7,12 +7,13 @@ are blocking.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime
 from typing import Final, TypeVar
 
 from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.drain_blockers import (
+    MAX_PODS_NAMED,
     blocker_after_drain,
     describe_unevictable_pods,
     join_for_event,
@@ -20,8 +21,11 @@ from hooks.rotation.checks.drain_blockers import (
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods as blocking
 from hooks.rotation.checks.drain_blockers import termination_progress as progress_of
 from hooks.rotation.context import Rotation
+from hooks.rotation.health.controllers import read_health, ready_pods_to_move, workloads_of_pods
+from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
@@ -54,7 +58,7 @@ def _report_stuck_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     reader, claim = rotation.reader.briefly(), rotation.claim
-    blockers = _describe_blockers(reader, claim.node_name, rotation.now)
+    blockers = describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
     except ReadError:
@@ -95,16 +99,25 @@ def _report_endless_drain(
     return (LogLine("drain can't end", fields, on_change=True, warning=True),), (event,)
 
 
-def _describe_blockers(reader: Reader, node: str, now: datetime) -> str:
+def describe_blockers(reader: Reader, node: str, now: datetime) -> str:
+    """Return sentences that name the Pods that block the Node's drain, and why they are not replaced."""
     pods = _read_or_none(lambda: reader.pods_on(node))
     if pods is None:
         return "noderotation could not check which Pods block the drain"
     budgets = _read_or_none(lambda: budgets_of(reader, pods))
     blocked_pods = join_for_event(blocking(pods, budgets or (), now))
     parts = [f"These Pods block the drain: {blocked_pods}"] if blocked_pods else []
+    parts += filter(None, [_read_or_none(lambda: _why_not_replaced(reader, pods))])
     if budgets is None:
         parts.append("noderotation could not check whether a PodDisruptionBudget blocks the drain")
     return ". ".join(parts) or "No Pod blocks the drain"
+
+
+def _why_not_replaced(reader: Reader, pods: Sequence[Pod]) -> str:
+    """Return what Kubernetes reports about the first of the Pods' workloads that cannot get another Pod."""
+    workloads = workloads_of_pods(ready_pods_to_move(pods))[:MAX_PODS_NAMED]
+    causes = (quote_cause(reader, each, read_health(reader, each).pods) for each in workloads)
+    return next(filter(None, causes), "")
 
 
 def _read_or_none(read: Callable[[], T]) -> T | None:

@@ -11,6 +11,7 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Move
+from hooks.rotation.state.records import recovery_deadline
 
 
 def pending_verifications(pool: Pool) -> list[Move]:
@@ -19,9 +20,8 @@ def pending_verifications(pool: Pool) -> list[Move]:
 
 
 def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:
-    """Return whether a pending verification has outlasted both ``recoveryTimeout`` and ``canarySoak``."""
-    timeout = add_clamped(move.completed or move.started, safety.recovery_timeout)
-    return now > add_clamped(timeout, safety.canary_soak)
+    """Return whether a pending verification has outlasted both its time to recover and ``canarySoak``."""
+    return now > add_clamped(recovery_deadline(move, safety, move.workloads), safety.canary_soak)
 
 
 def canary_of(pool: Pool) -> str | None:

@@ -15,6 +15,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import OrderKey, is_due, order_key
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.timetable import backoff_end, last_start
 from hooks.rotation.selection.ahead import priority_of
 
@@ -62,6 +63,12 @@ def rotation_queue(situation: Situation) -> Queue:
     waiting.sort(key=lambda each: (each[1].until or NEVER, each[0].name))
     times += filter(None, [situation.ahead.next_change(now)])
     return Queue(queue, skipped, min(times, default=None), waiting)
+
+
+def is_pressed_for_time(situation: Situation) -> bool:
+    """Return whether a due node would miss its deadline if the NodePool waited any longer."""
+    waiting = (Queued(claim, blocked=False) for claim in rotation_queue(situation).claims)
+    return bool(on_last_chance(situation.policy, waiting, situation.now))
 
 
 def queue_key(situation: Situation, claim: Claim) -> QueueKey:

@@ -1,4 +1,4 @@
-"""Limits how many Nodes one sync reads for ``spec.jobs``, and carries the results over to later syncs."""
+"""Limits how many Nodes one sync reads to close them, and carries the results over to later syncs."""
 
 from __future__ import annotations
 
@@ -55,7 +55,8 @@ class ClosingChecks:
 
     @property
     def _lifetime(self) -> timedelta:
-        return min(max(self._jobs.close_before / 4, SHORT_RESYNC_DELAY), POLL_DELAY * 3)
+        longest = POLL_DELAY * 3
+        return min(max(self._jobs.close_before / 4 or longest, SHORT_RESYNC_DELAY), longest)
 
     def known(self, claim: Claim) -> ClosingCheck | None:
         """Return the result for the NodeClaim's Node if that takes no API call, and otherwise None."""

@@ -21,11 +21,12 @@ from hooks.rotation.checks.start import (
 )
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SkipCounts
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
-from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
 from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
 
@@ -167,18 +168,27 @@ class Search(ABC):
         for claim, why in blocked:
             planned = claim.name in ahead.forced and ahead.is_due(claim.name, situation.now)
             refused = planned and why.reason.traits.harm is Harm.REFUSED
+            refused = refused and why.forcible_from <= situation.now
             # The plan may have read the Pods hours ago. If their PDB was repaired since, waiting can help.
             if refused and self.candidate(claim).has_held_pods():
                 return claim
         # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.
         queue = [
-            Queued(claim, workloads=workloads[claim.name], evictable=why.reason.traits.evictable)
+            Queued(
+                claim,
+                workloads=workloads[claim.name],
+                evictable=why.reason.traits.evictable,
+                not_before=first,
+            )
             for claim, why in blocked
-            if why.reason.traits.forcible and not waits_before_it_is_due(situation, claim)
+            if (first := first_forced_start(policy, claim, why.forcible_from, situation.now))
+            < NEVER
+            if not waits_before_it_is_due(situation, claim)
         ]
-        if not queue or not policy.safety.rotate_on_last_chance:
+        if not queue:
             return None
-        is_last_lane = len(situation.claims_of_other_lanes) + 1 >= policy.parallelism
+        running = sum(bool(lane.anchor) and not lane.is_waiting for lane in situation.other_lanes)
+        is_last_lane = running + 1 >= policy.parallelism
         pressed = self._on_last_chance(queue, selected if is_last_lane else None)
         return next((each.claim for each in queue if each.claim.name in pressed), None)
 

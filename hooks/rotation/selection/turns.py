@@ -12,7 +12,7 @@ from hooks.rotation.checks.node_checks import backoff_is_over, claim_is_idle, cl
 from hooks.rotation.checks.pool_checks import cooldown_is_over, failure_pause_is_over
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER, add_clamped
-from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.backlog import DemandBuilder
@@ -27,8 +27,8 @@ class Turns:
     def __init__(self, obs: Observation, situation: Situation, until: datetime) -> None:
         self._obs, self._situation, self._until = obs, situation, until
         self._claims = {claim.name: claim for claim in obs.claims}
-        numbers = range(1, situation.policy.parallelism + 1)
-        self._lanes = [FreeLane(self._free_at(obs.pool.lane(number))) for number in numbers]
+        lanes = working_lanes(obs.pool.lanes, situation.policy.parallelism)
+        self._lanes = [FreeLane(self._free_at(lane)) for lane in lanes] or [FreeLane(NEVER)]
         self._time = OpenTime(situation.timetable.calendar.between(obs.now, until))
         self._builder = DemandBuilder(situation.timetable, obs.now)
         self._paused_until = self._end_of(failure_pause_is_over(situation))

@@ -13,7 +13,7 @@ from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.durations import elapsed, format_go_duration, format_timestamp
-from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key
+from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, Lane, Mode, lane_key, working_lanes
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import is_overdue
@@ -78,7 +78,7 @@ def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) ->
     still_needed = policy is not None and (
         lane.moving is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
     )
-    kept = lane.workloads if still_needed else frozenset()
+    kept = lane.reserved if still_needed else frozenset()
     if kept != lane.last_workloads:
         changes[names.LAST_WORKLOADS] = ",".join(sorted(kept)) or None
     return changes
@@ -91,7 +91,9 @@ def clear_idle_lanes(lanes: Sequence[Lane], policy: Policy | None, now: datetime
     for lane in (other for other in lanes if other.anchor is None):
         removals = clear_rotation(lane)
         still_needed = (
-            policy is not None and policy.may_forgo_successor and lane.number <= policy.parallelism
+            policy is not None
+            and policy.may_forgo_successor
+            and lane in working_lanes(lanes, policy.parallelism)
         )
         if lane.verifying is None and reserved_until(lane, policy, now) is None:
             # Under Recreate, unscheduled Pods of the last workloads block a start for `readyTimeout`.

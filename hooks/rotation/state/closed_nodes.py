@@ -1,7 +1,8 @@
 """Computes the changes that close a Node to new Pods, and the changes that reopen it.
 
 A closed Node has a NoSchedule taint, a label that puts the Node into Metacontroller's requests, and an
-annotation with the time of the closing. One patch sets all three, and one patch removes them.
+annotation with the time of the closing. One patch sets all three, and one patch removes them. While the
+Node runs awaited Pods it also has ``do-not-disrupt``, because Karpenter consolidates a node that thins out.
 """
 
 from __future__ import annotations
@@ -11,23 +12,30 @@ from datetime import datetime
 from hooks import names
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.state.node_marks import NodeChange
+from hooks.rotation.state.node_marks import NodeChange, do_not_disrupt_change
 
 
-def close_change(node: Node, now: datetime) -> NodeChange | None:
-    """Return the changes that close the Node, or None if the Node is closed already."""
+def close_change(node: Node, now: datetime, *, protect: bool = True) -> NodeChange | None:
+    """Return the changes that close the Node and set or lift its protection, or None if it needs none."""
+    protection = _protection(node, wanted=protect)
     # A Node that has lost its label is missing from the sync requests, so nothing would ever reopen it.
-    if closed_since(node) is not None:
-        return None
-    at = format_timestamp(now)
-    return NodeChange({names.CLOSED_AT: at}, {names.CLOSED: names.TRUE}, closed=True)
+    if closed_since(node) is not None or not protect:
+        return NodeChange(protection) if protection else None
+    annotations = {names.CLOSED_AT: format_timestamp(now), **protection}
+    return NodeChange(annotations, {names.CLOSED: names.TRUE}, closed=True)
 
 
 def reopen_change(node: Node) -> NodeChange | None:
     """Return the changes that reopen the Node, or None if the Node is open."""
     if not node.closed:
         return None
-    return NodeChange({names.CLOSED_AT: None}, {names.CLOSED: None}, closed=False)
+    annotations = {names.CLOSED_AT: None, **_protection(node, wanted=False)}
+    return NodeChange(annotations, {names.CLOSED: None}, closed=False)
+
+
+def _protection(node: Node, *, wanted: bool) -> dict[str, str | None]:
+    # A Node that takes part in a rotation stays protected until that rotation ends.
+    return {} if node.surge_for is not None else do_not_disrupt_change(node, wanted=wanted)
 
 
 def closed_since(node: Node) -> datetime | None:

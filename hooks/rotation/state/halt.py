@@ -10,9 +10,9 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Failures, Revision, Workload
+from hooks.rotation.model.records import Failures, Move, Revision, Workload
 
-_MAX_NAMES_LENGTH: Final = 300
+_MAX_NAMES_LENGTH: Final = 150
 """The length at which a list of workloads is cut, so that the rest of the message fits into an Event."""
 
 
@@ -44,10 +44,17 @@ def describe_failure(failures: Failures) -> str:
         what += f". These workloads are affected: {workloads}" if workloads else ""
     elif move.successor:
         what += f". The new Node is {move.successor}"
-    return (
-        f"After NodeClaim {move.claim} was rotated, {what}. The new image is"
-        f" {name_image(move.new)}, and the last good image is {name_image(move.old)}."
+    cause = f" {failures.cause}." if failures.cause else ""
+    images = (
+        "The node image has not changed."
+        if _has_same_image(move)
+        else f"The new image is {name_image(move.new)}, and the last good image is {name_image(move.old)}."
     )
+    return f"After NodeClaim {move.claim} was rotated, {what}.{cause} {images}"
+
+
+def _has_same_image(move: Move) -> bool:
+    return move.new is not None and bool(move.new.image) and move.new.image == move.old.image
 
 
 def describe_halt(pool: str, failures: Failures) -> str:
@@ -62,9 +69,10 @@ def explain_halt(failures: Failures) -> str:
         if failures.deadline is None
         else f" The next node expires at {format_timestamp(failures.deadline)}."
     )
+    fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
-        "expired nodes and adds nodes with the new image. Pin the last good image or fix the "
-        "NodePool's spec.template, which ends the halt. Then delete the NodeClaims of broken "
-        "nodes. If the new nodes were not the cause, run"
+        f"expired nodes and adds nodes. {fix} the node class or the NodePool's spec.template. "
+        "noderotation then replaces the failed node, and the halt ends when the workloads run again. "
+        "To end the halt now, run"
     )

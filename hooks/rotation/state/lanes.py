@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
@@ -41,6 +41,8 @@ def lanes_to_sync(obs: Observation) -> list[Observation]:
     lanes = sorted(obs.pool.active_lanes, key=lambda lane: not _is_ready_to_delete(obs, lane))
     if free := free_lane(obs.pool.lanes, 1 if policy is None else policy.parallelism):
         lanes.append(free)
+    # If all lanes wait for their verifications, lane 1 still does the work for the whole NodePool.
+    lanes = lanes or [obs.pool.lane(1)]
     return [replace(obs, lane_number=lane.number, last_turn=lane is lanes[-1]) for lane in lanes]
 
 
@@ -49,14 +51,16 @@ def free_lane(lanes: Collection[Lane], parallelism: int) -> Lane | None:
 
     Of the lanes that await no verification, the result is the one that has been idle the longest.
     """
-    if sum(lane.anchor is not None for lane in lanes) >= parallelism:
-        return None
-    known = {lane.number: lane for lane in lanes}
-    usable = (known.get(number) or Lane(number) for number in range(1, parallelism + 1))
-    return min(
+    places = parallelism - sum(lane.anchor is not None and not lane.is_waiting for lane in lanes)
+    usable = working_lanes(lanes, parallelism)
+    # A further lane stood in for a waiting one. Its verification and its cooldown still take a place.
+    last = max((lane.number for lane in usable), default=0)
+    usable += (e for e in lanes if e.number > last and e.verifying and not e.is_waiting)
+    free = sorted(
         (lane for lane in usable if lane.anchor is None),
         key=lambda lane: (lane.pending_verification is not None, _idle_since(lane)),
     )
+    return free[max(len(free) - places, 0)] if free and places > 0 else None
 
 
 def _idle_since(lane: Lane) -> float:

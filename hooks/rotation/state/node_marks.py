@@ -41,6 +41,22 @@ def marked_for(node: Node, claim: str) -> bool:
     return node.surge_for_label == label_value(claim)
 
 
+def do_not_disrupt_change(node: Node, *, wanted: bool) -> dict[str, str | None]:
+    """Return the annotation changes that set or remove noderotation's own ``do-not-disrupt``."""
+    changes: dict[str, str | None] = {}
+    # An administrator's "true" is not recorded as noderotation's own. Any other value gives no protection,
+    # so it is overwritten, but it is kept if the administrator has written it over noderotation's.
+    if wanted and node.do_not_disrupt != names.TRUE:
+        changes[names.DO_NOT_DISRUPT] = names.TRUE
+        if not node.do_not_disrupt_owned:
+            changes[names.DO_NOT_DISRUPT_OWNED] = names.TRUE
+    elif not wanted and node.do_not_disrupt_owned:
+        changes[names.DO_NOT_DISRUPT_OWNED] = None
+        if node.do_not_disrupt == names.TRUE:
+            changes[names.DO_NOT_DISRUPT] = None
+    return changes
+
+
 def protect_change(
     node: Node, claim: str, *, cordon: bool, avoid: str | None = None
 ) -> NodeChange | None:
@@ -57,13 +73,8 @@ def protect_change(
         labels[names.SURGE_FOR] = label_value(claim)
     if avoid is not None and node.avoided != avoid:
         labels[names.AVOID] = avoid
-    # If an administrator has already set `do-not-disrupt` to "true" or cordoned the Node, noderotation does
-    # not record that as its own. Any other value of `do-not-disrupt` gives no protection, so the value is
-    # overwritten and recorded as noderotation's.
-    if node.do_not_disrupt != names.TRUE:
-        annotations[names.DO_NOT_DISRUPT] = names.TRUE
-        if not node.do_not_disrupt_owned:
-            annotations[names.DO_NOT_DISRUPT_OWNED] = names.TRUE
+    annotations |= do_not_disrupt_change(node, wanted=True)
+    # If an administrator has already cordoned the Node, noderotation does not record that as its own.
     needs_cordon = cordon and not node.unschedulable
     if needs_cordon and not node.cordoned_by_us:
         annotations[names.CORDONED] = names.TRUE
@@ -82,11 +93,7 @@ def unprotect_change(node: Node) -> NodeChange | None:
     annotations: dict[str, str | None] = {}
     if node.surge_for is not None:
         annotations[names.SURGE_FOR] = None
-    if node.do_not_disrupt_owned:
-        annotations[names.DO_NOT_DISRUPT_OWNED] = None
-        # Keep `do-not-disrupt` if a user has since changed it to a value other than "true".
-        if node.do_not_disrupt == names.TRUE:
-            annotations[names.DO_NOT_DISRUPT] = None
+    annotations |= do_not_disrupt_change(node, wanted=False)
     if node.cordoned_by_us:
         annotations[names.CORDONED] = None
     labels: dict[str, str | None] = {}

@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from dataclasses import fields
-from datetime import datetime
+from collections.abc import Iterable, Iterator
+from dataclasses import fields, is_dataclass
+from datetime import datetime, timedelta
 
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.health.recovery import MAX_STARTUP
+from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Unrecovered, Workload
 
 
-def to_annotation(record: Move | Failures | DriftProbe | PullRecord) -> str:
+def to_annotation(record: Move | Failures | Unrecovered | DriftProbe | PullRecord) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
 
 
 def _to_json(value: object) -> object:
-    if isinstance(value, Move | Failures | DriftProbe | PullRecord):
+    if is_dataclass(value):
         members = ((field, getattr(value, field.name)) for field in fields(value))
         return {field.name: _to_json(part) for field, part in members if part != field.default}
     if isinstance(value, Workload | Revision):
@@ -38,6 +39,18 @@ def blocks_lane(move: Move | None, policy: Policy) -> bool:
     # A rotation without a successor waits for its Pods even with `workloadChecks: Warn`. Otherwise Recreate
     # would delete one node after another, whether or not any replacement works.
     return move is not None and move.pending and (policy.safety.enforce or not move.surge)
+
+
+def startup_allowance(move: Move, workload: Workload) -> timedelta:
+    """Return twice the time that the workload's Pods needed to start, or zero if they started quickly."""
+    seconds = dict(move.startups).get(workload.title, 0)
+    return timedelta(seconds=2 * min(max(seconds, 0), MAX_STARTUP.seconds))
+
+
+def recovery_deadline(move: Move, safety: Safety, awaited: Iterable[Workload]) -> datetime:
+    """Return by when the ``awaited`` workloads of a finished rotation must have recovered."""
+    allowed = max((safety.recovery_timeout, *(startup_allowance(move, each) for each in awaited)))
+    return add_clamped(move.completed or move.started, allowed)
 
 
 def protecting_claims(pool: Pool) -> Iterator[str]:

@@ -152,7 +152,7 @@ def reservations_of(
             # A rotation that an older version started has no recorded workloads, so read them from its
             # Node.
             claim = None if lane.workloads else reader.claim(lane.anchor)
-            workloads = lane.workloads if claim is None else workloads_on(reader, claim.node_name)
+            workloads = lane.reserved if claim is None else workloads_on(reader, claim.node_name)
             reservations.append(WorkloadReservation(pool.name, lane, workloads))
         elif lane.last_workloads and (until := reserved_until(lane, policy, now)):
             reservations.append(WorkloadReservation(pool.name, lane, lane.last_workloads, until))

@@ -3,11 +3,14 @@
 A Node is closed when its place in the queue puts its turn within ``closeBefore``. The Node is reopened only
 when its turn is further away even without a queue. Between the two conditions nothing changes, so a shifting
 estimate cannot make the taint come and go.
+
+Without a lead time, which is the default, no turn is estimated. A Node is closed when a rotation has had to
+skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -16,6 +19,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.closing import AT_LIMITS, is_at_limits, pool_obstacle
+from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.context import View
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import (
@@ -25,7 +29,7 @@ from hooks.rotation.model.decision import (
     Upkeep,
     delay_until_next_sync,
 )
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import ALWAYS, ZERO, add_clamped
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
@@ -38,29 +42,44 @@ from hooks.rotation.reports.closing_events import closed_events, reopened_event
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
-from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.closed_nodes import close_change, closed_since
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
 _MUCH_LONGER: Final = 2
 """How many times as long one long Job must have run as another, before its Node gives way to the other's."""
+_DEFAULT_PATIENCE: Final = timedelta(hours=1)
+"""The age at which a Job counts as a long one if ``closeBefore`` is zero."""
 
 
 def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
-    """Return the writes that close and reopen the NodePool's Nodes for ``spec.jobs``."""
+    """Return the writes that close and reopen the NodePool's Nodes for the sake of their Jobs."""
     governed = view.governed
     jobs = None if governed is None else governed.policy.jobs
     closed = [node for node in view.obs.nodes if node.closed]
+    busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
+    needed = closed or busy or (jobs is not None and jobs.close_before)
     # The response to a delete removes the placeholder Pod, and must not be delayed.
-    if (jobs is None and not closed) or any(
-        isinstance(write, DeleteRotatedClaim) for write in decision.writes
-    ):
+    if not needed or any(isinstance(write, DeleteRotatedClaim) for write in decision.writes):
         return Upkeep()
     if governed is None or jobs is None:
-        obstacle = "no valid RotationPolicy with spec.jobs applies to the NodePool"
+        obstacle = "no valid RotationPolicy that waits for Jobs applies to the NodePool"
     elif not (obstacle := pool_obstacle(governed.situation)):
-        return _Review(view, governed.situation, jobs, closed).upkeep()
+        return _Review(view, governed.situation, jobs, closed, busy).upkeep()
     return _reopen(view, {node.name: obstacle for node in closed})
+
+
+def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
+    """Return the NodeClaims whose rotation may be waiting for Jobs, most urgent first."""
+    results = {**view.obs.examined, **decision.examined}
+    uids = {
+        uid
+        for uid, result in results.items()
+        if (why := result.blocker or result.hazard) and why.awaits_jobs
+    }
+    name = decision.claim if decision.reason in JOB_REASONS else None
+    claims = view.obs.claims if uids or name else ()
+    return sorted((c for c in claims if c.uid in uids or c.name == name), key=order_key)
 
 
 def _reopen(view: View, reasons: Mapping[str, str]) -> Upkeep:
@@ -78,9 +97,12 @@ def _reopen(view: View, reasons: Mapping[str, str]) -> Upkeep:
 class _Review:
     """One sync's review of a NodePool that may have closed Nodes."""
 
-    def __init__(self, view: View, situation: Situation, jobs: Jobs, closed: list[Node]) -> None:
+    def __init__(
+        self, view: View, situation: Situation, jobs: Jobs, closed: list[Node], busy: list[Claim]
+    ) -> None:
         self._view, self._situation, self._jobs, self._closed = view, situation, jobs, closed
-        self._lead = min(jobs.close_before, HORIZON)
+        self._lead, self._busy = min(jobs.close_before, HORIZON), busy
+        self._patience = self._lead or _DEFAULT_PATIENCE
         margin = max(min(situation.schedule.start_interval, self._lead), DEFAULT_RESYNC_DELAY)
         until = add_clamped(view.now, self._lead + margin)
         # Follow the same plan as the selection, or a Node is closed for an early turn that never comes.
@@ -107,12 +129,22 @@ class _Review:
         elif not reasons:
             reasons = self._give_way()
         return _reopen(view, reasons) + Upkeep(
-            writes=closings,
+            writes=(*closings, *self._protections(reasons)),
             resync_after=min(
                 checks.recheck_after, delay_until_next_sync(view.now, self._next_closing)
             ),
             examined=checks.to_cache(),
         )
+
+    def _protections(self, reopening: Container[str]) -> list[Write]:
+        """Return the writes that keep ``do-not-disrupt`` on exactly the closed Nodes that run Jobs."""
+        writes: list[Write] = []
+        for node, claim in self._waiting():
+            if node.name not in reopening and _needs_change(node, self._checks.known(claim)):
+                check = self._checks.confirm(claim)
+                if check is not None and _needs_change(node, check):
+                    writes.append(CloseNode(node.name, self._view.now, protect=not check.is_idle))
+        return writes[:MAX_CHANGES]
 
     # --- Reopening. ---
 
@@ -150,14 +182,15 @@ class _Review:
         overdue = [
             (self._age(self._checks.known(claim)), node.name, claim)
             for node, claim in self._waiting()
-            if self._view.now - (closed_since(node) or self._view.now) > self._lead
+            if self._view.now - (closed_since(node) or self._view.now) > self._patience
         ]
         age, name, claim = max(overdue, key=lambda each: each[:2], default=(ZERO, "", None))
-        if claim is None or age <= self._lead:
+        if claim is None or age <= self._patience:
             return {}
         for rival in self._wanted(1):
             age, rival_age = (self._age(self._checks.confirm(each)) for each in (claim, rival))
-            is_ahead = rival_age <= self._lead < age or age > rival_age * _MUCH_LONGER > self._lead
+            limit = self._patience
+            is_ahead = rival_age <= limit < age or age > rival_age * _MUCH_LONGER > limit
             if is_ahead and _is_wanted(self._checks.known(rival)):
                 why = (
                     "its Pods have outlasted jobs.closeBefore, and another node needs to be closed"
@@ -177,10 +210,10 @@ class _Review:
         closed = {node.name for node in self._closed}
         wanted: list[Claim] = []
         slow: list[tuple[timedelta, str, Claim]] = []
-        for claim, check in self._upcoming():
+        for claim, check in self._upcoming() if self._lead else self._held_up():
             if claim.node_name in closed or not _is_wanted(check):
                 continue
-            if self._age(check) > self._lead and claim.name not in self._lanes:
+            if self._age(check) > self._patience and claim.name not in self._lanes:
                 slow.append((self._age(check), claim.name, claim))
                 continue
             wanted.append(claim)
@@ -188,6 +221,11 @@ class _Review:
                 return wanted
         # A Pod that has already run for longer than closeBefore may never finish, so its Node comes last.
         return (wanted + [each[-1] for each in sorted(slow) if not self._checks.partial])[:count]
+
+    def _held_up(self) -> Iterator[tuple[Claim, ClosingCheck | None]]:
+        """Yield the NodeClaims that only their Jobs keep from being rotated now."""
+        due = (c for c in self._busy if c.name in self._lanes or self._turns.is_near(c))
+        return ((claim, self._checks.get(claim)) for claim in due)
 
     def _upcoming(self) -> Iterator[tuple[Claim, ClosingCheck | None]]:
         """Yield the NodeClaims being rotated, and then those whose turn is within ``closeBefore``."""
@@ -223,7 +261,7 @@ class _Review:
         return [c for c in self._view.obs.claims if c.name in claims and self._turns.is_near(c)]
 
     def _will_be_skipped(self, check: ClosingCheck | None) -> bool:
-        return check is not None and (bool(check.obstacle) or self._age(check) > self._lead)
+        return check is not None and (bool(check.obstacle) or self._age(check) > self._patience)
 
     def _close(self, claims: list[Claim]) -> tuple[Write, ...]:
         """Return the writes that close the Nodes, as far as the API server confirms that they are needed."""
@@ -247,6 +285,13 @@ class _Review:
         still_open = [name for name in nodes if name not in closed]
         room = max(self._limit - len(closed), 0)
         return tuple(CloseNode(name, view.now) for name in still_open[:room])
+
+
+def _needs_change(node: Node, check: ClosingCheck | None) -> bool:
+    """Return whether the closed Node's protection does not match what is known about its Jobs."""
+    if check is None or not (check.is_idle or check.busy_since):
+        return False
+    return close_change(node, ALWAYS, protect=not check.is_idle) is not None
 
 
 def _is_wanted(check: ClosingCheck | None) -> bool:

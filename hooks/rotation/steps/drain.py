@@ -14,7 +14,6 @@ from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
-    DEFAULT_RESYNC_DELAY,
     SHORT_RESYNC_DELAY,
     Decision,
     LogLine,
@@ -27,6 +26,7 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
@@ -44,6 +44,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
+from hooks.rotation.steps.waiting import review_drain
 from hooks.rotation.successor.scheduling_warnings import pinned_pod_risks
 
 MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
@@ -114,15 +115,21 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
     pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
-    last_chance = is_last_chance(rotation.policy, rotation.lane, claim, now)
-    if safety.enforce and not last_chance:
-        # The delete guard refuses a harmful drain.
+    policy, lane = rotation.policy, rotation.lane
+    if (
+        safety.enforce
+        and lane.last_chance != claim.name
+        and not on_last_chance(policy, (Queued(claim),), now)
+    ):
+        # No hazard can be overridden yet, and the delete guard refuses a harmful drain.
         return (rotation.deletion(),)
     hazards = find_hazards(rotation.reader, safety, claim, now)
     if not safety.enforce and rotation.host is not None:
-        hazards += filter(None, (daemon_hazard(rotation.reader, claim.node_name, rotation.host),))
-    jobs = job_hazards(rotation.reader, rotation.policy, claim)
-    if blocking_hazard([*hazards, *jobs], safety, last_chance=last_chance) is not None:
+        hazards += filter(None, (daemon_hazard(rotation.reader, claim, rotation.host),))
+    jobs = job_hazards(rotation.reader, policy, claim, now)
+    counted = hazards + jobs if safety.enforce else jobs
+    last_chance = is_last_chance(policy, lane, claim, counted, now)
+    if blocking_hazard(counted, policy, claim, now, last_chance=last_chance) is not None:
         return (rotation.deletion(),)
     forced, tolerated = (hazards + jobs, []) if safety.enforce else (jobs, hazards)
     return (
@@ -178,23 +185,23 @@ def draining(rotation: Rotation) -> Decision:
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
     max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN
-    # Even a stuck drain keeps the rotation in progress, so no other node is rotated in its place.
     stuck = now - since > max_drain_time
     lines, events = report_drain_problems(rotation, since, stuck=stuck)
     if not rotation.is_surge and now - since <= EVENT_REPEAT_PERIOD:
         # The sync that deleted the NodeClaim may have crashed before it emitted this Event.
         events = (deleted_without_successor_event(rotation.view), *events)
+    wait = review_drain(rotation, since)
+    next_sync = delay_until_next_sync(now, add_clamped(since, max_drain_time))
+    decided = {} if lane.delete_decided else record_delete_decision(lane, None, since)
     return Decision(
         Step.DRAINING,
         Reason.DRAIN_STUCK if stuck else Reason.DRAINING,
         claim=claim.name,
         writes=_label_successor(rotation),
-        annotations={} if lane.delete_decided else record_delete_decision(lane, None, since),
-        resync_after=DEFAULT_RESYNC_DELAY
-        if stuck
-        else delay_until_next_sync(now, add_clamped(since, max_drain_time)),
+        annotations={**decided, **wait.annotations},
+        resync_after=min(next_sync, wait.resync_after),
         reports=lines,
-        events=events,
+        events=(*events, *wait.events),
     )
 
 

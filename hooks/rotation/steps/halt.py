@@ -1,4 +1,8 @@
-"""Counts the rotations that fail verification, halts the NodePool, and ends the halt again."""
+"""Keeps a NodePool halted until there is evidence that its new nodes work.
+
+A changed image or template is no such evidence. It only lets the failed node be rotated as a *trial*. That
+node's Pods are broken already, so the trial costs no healthy node.
+"""
 
 from __future__ import annotations
 
@@ -8,104 +12,39 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
-from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods
+from hooks.rotation.health.evidence import new_claims, successor_claim
+from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods, moved_pods
+from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Failures, Move
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.safety_events import (
-    failed_verification_event,
-    halted_event,
-    resumed_event,
-)
-from hooks.rotation.state.halt import halt_of
+from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.verify import Review
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
-_MAX_WORKLOADS: Final = 250
-"""The number of workloads that the record keeps, however many lanes fail."""
-_FORGET: Final = Upkeep({names.VERIFICATION_FAILED: None})
 
 
-def update_halt(view: View, review: Review) -> Upkeep:
-    """Return the changes that count this sync's failed verifications, and that begin or end a halt."""
-    policy, stored = view.governance.policy, view.pool.failures
-    enforced = policy is None or policy.safety.enforce
-    upkeep, failures = Upkeep(), stored
-    for move, node_failed in review.failed:
-        alone = _failure_of(view, move, node_failed=node_failed)
-        event = failed_verification_event(view.pool, alone, view.now)
-        fields = (("nodeclaim", move.claim), ("detail", event.note))
-        line = LogLine("verification failed", fields, once=event.name, warning=True)
-        upkeep += Upkeep(writes=(event,), reports=(line,))
-        failures = alone if failures is None else _add_failure(failures, alone)
-    if not enforced:
-        return upkeep if stored is None else upkeep + _FORGET
-    if failures is not None and review.failed:
-        return upkeep + Upkeep({names.VERIFICATION_FAILED: to_annotation(failures)})
-    # A halt outlasts a policy that is missing or invalid for a while.
-    if stored is None or policy is None:
-        return Upkeep()
-    if halt_of(view.pool, policy) is None:
-        # A changed template does not reset the count, because the change may have fixed nothing.
-        return _FORGET if review.succeeded else Upkeep()
-    return _stay_halted_or_resume(view, policy, stored)
-
-
-def _failure_of(view: View, move: Move, *, node_failed: bool) -> Failures:
-    successor = _successor_claim(view, move)
-    return Failures(
-        count=1,
-        at=view.now.replace(microsecond=0),
-        move=move,
-        node_failed=node_failed,
-        instance_type="" if successor is None else successor.instance_type,
-        deadline=_first_deadline(view),
-    )
-
-
-def _add_failure(earlier: Failures, latest: Failures) -> Failures:
-    workloads = {each.identity: each for each in (*latest.move.workloads, *earlier.move.workloads)}
-    move = replace(latest.move, workloads=tuple(workloads.values())[:_MAX_WORKLOADS])
-    # The old node of a later failure may already have had the bad image.
-    return replace(latest, count=earlier.count + 1, move=replace(move, old=earlier.move.old))
-
-
-def _successor_claim(view: View, move: Move) -> Claim | None:
-    return next(
-        (c for c in view.obs.claims if move.successor and c.node_name == move.successor), None
-    )
-
-
-def _first_deadline(view: View) -> datetime | None:
-    ends = (deadline(claim) for claim in view.obs.claims if not claim.deleting)
-    first = min((end for end in ends if end is not None), default=None)
-    # A deadline that is centuries away is no concern, and cannot be stored.
-    far = first is None or first.year > view.now.year + 100
-    return None if first is None or far else first.replace(microsecond=0)
-
-
-def _stay_halted_or_resume(view: View, policy: Policy, failures: Failures) -> Upkeep:
-    why = ""
-    if _has_revision_changed(view, failures):
-        why = "the node image or the NodePool's template has changed"
+def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
+    """Return the changes that end the NodePool's halt, or that keep its record up to date."""
+    why, trial = "", failures.trial
     # If the health cannot be read, the NodePool stays halted.
     with suppress(ReadError):
-        if not why and _has_recovered(view, policy, failures):
-            why = "the workloads have recovered"
+        why = _evidence_of_recovery(view, policy, failures)
+        trial = "" if why else _choose_trial(view, failures)
     if why:
         event = resumed_event(view.pool, failures, why, view.now)
         line = LogLine("rotations resumed", (("why", why),), once=event.name)
-        return _FORGET + Upkeep(writes=(event,), reports=(line,))
-    current = replace(failures, deadline=_first_deadline(view))
+        return Upkeep({names.VERIFICATION_FAILED: None}, writes=(event,), reports=(line,))
+    current = replace(failures, deadline=first_deadline(view), trial=trial)
     return Upkeep(
         {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)},
         events=(halted_event(view.pool, current, view.now),),
@@ -113,39 +52,66 @@ def _stay_halted_or_resume(view: View, policy: Policy, failures: Failures) -> Up
     )
 
 
-def _has_revision_changed(view: View, failures: Failures) -> bool:
-    """Return whether the NodePool's next node would have another image or template than the failed one."""
-    move, successor = failures.move, _successor_claim(view, failures.move)
-    if move.template != view.pool.template_hash:
-        return True
-    # Karpenter marks the failed node as Drifted when the node class gets another image.
-    if successor is not None and successor.drifted and not move.drifted:
-        return True
-    newer = (c for c in view.obs.claims if c.registered and c.created > failures.at)
-    # A NodePool can use several images at once, such as one for each architecture. Another image therefore
-    # shows a change only on the same instance type.
-    return move.new is not None and any(
-        claim.revision.nodeclass_hash != move.new.nodeclass_hash
-        or (
-            claim.instance_type == failures.instance_type and claim.revision.image != move.new.image
-        )
-        for claim in newer
-    )
+def first_deadline(view: View) -> datetime | None:
+    """Return when the NodePool's next node expires, or None if none does."""
+    ends = (deadline(claim) for claim in view.obs.claims if not claim.deleting)
+    first = min((end for end in ends if end is not None), default=None)
+    # A deadline that is centuries away is no concern, and cannot be stored.
+    far = first is None or first.year > view.now.year + 100
+    return None if first is None or far else first.replace(microsecond=0)
 
 
-def _has_recovered(view: View, policy: Policy, failures: Failures) -> bool:
-    reader, move = view.reader, failures.move
-    if failures.node_failed and not _new_nodes_stay_ready(view, policy, failures):
-        return False
-    stable_since = view.now - policy.safety.canary_soak
-    if any(may_be_crash_looping(reader, move, each, stable_since) for each in move.workloads):
-        return False
+def _choose_trial(view: View, failures: Failures) -> str:
+    """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
+    move = failures.move
+    if any(lane.anchor == failures.trial for lane in view.pool.active_lanes):
+        return failures.trial
+    drifted = {c.node_name: c for c in new_claims(view.obs.claims, move) if c.drifted}
+    pods = (p for each in move.workloads if drifted for p in moved_pods(view.reader, move, each))
+    hosts = (drifted[p.node_name] for p in pods if not p.ready and p.node_name in drifted)
+    return next((c.name for c in hosts if not c.deleting and _is_outdated(view, move, c)), "")
+
+
+def _is_outdated(view: View, move: Move, claim: Claim) -> bool:
+    """Return whether the NodePool's next node would differ from this new node."""
+    # Karpenter's condition is the judge, because it compares hashes only within one hash version. But a node
+    # that was Drifted from its creation would be replaced by another one, again and again.
+    if not claim.drifted or claim.revision.nodepool_hash != view.pool.template_hash:
+        return claim.drifted
+    if claim.node_name == move.successor:
+        return not move.drifted
+    return not drifted_early(view.reader, claim)
+
+
+def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> str:
+    """Return why the halt may end, as a clause that follows "because", or ""."""
+    reader, move, soak = view.reader, failures.move, policy.safety.canary_soak
     # An operator may delete a crashing Pod in order to recreate it, so fewer Pods do not end a halt. A
     # workload without any Pod has been deleted.
-    return not any(
-        missing_pods(reader, workload, move.started) and read_health(reader, workload).size
-        for workload in move.workloads
-    )
+    if any(
+        (missing_pods(reader, each, move.started) and read_health(reader, each).size)
+        or may_be_crash_looping(reader, move, each, view.now - soak)
+        for each in move.workloads
+    ):
+        return ""
+    if failures.node_failed:
+        if _new_nodes_stay_ready(view, policy, failures):
+            return "a new node has stayed Ready"
+    elif _run_on_current_nodes(view, move):
+        return "the workloads have recovered"
+    # The workloads were deleted or scaled down, or have moved to old nodes. None of that proves anything.
+    successor, revision = successor_claim(view.obs.claims, move), expected_revision(view.obs)
+    changed = revision != move.new if successor is None else _is_outdated(view, move, successor)
+    proof = proven_at(reader, view.obs.claims, revision, soak, view.now) if changed else None
+    proven = proof is not None and proof <= view.now
+    return "workloads run on a node with the changed image or template" * proven
+
+
+def _run_on_current_nodes(view: View, move: Move) -> bool:
+    """Return whether a moved Pod is Ready on a node that is like the nodes that Karpenter launches now."""
+    current = {c.node_name for c in view.obs.claims if not c.drifted or c.created >= move.started}
+    pods = (pod for each in move.workloads for pod in moved_pods(view.reader, move, each))
+    return any(pod.ready and pod.node_name in {move.successor, *current} for pod in pods)
 
 
 def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> bool:
@@ -155,13 +121,13 @@ def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> boo
     node must therefore last for ``canarySoak``, and for longer than the successor did.
     """
     move, soak = failures.move, policy.safety.canary_soak
-    successor = _successor_claim(view, move)
+    successor = successor_claim(view.obs.claims, move)
     witnesses = sorted(
         (c for c in view.obs.claims if c is successor or c.created >= move.started),
         key=lambda claim: (claim is not successor, claim.created),
     )
     longer = max(soak, failures.at - move.started)
-    return not witnesses or any(
+    return any(
         _has_been_ready(view, claim, soak if claim is successor else longer)
         for claim in witnesses[:_MAX_NODES_TO_READ]
     )

@@ -308,7 +308,7 @@ def _advice_after_timeout(rotation: GovernedRotation) -> str:
     with suppress(ReadError):
         host = None if successor is None else reader.node(successor.node_name)
         if host is not None and host.ready:
-            hazard = daemon_hazard(reader, rotation.claim.node_name, host)
+            hazard = daemon_hazard(reader, rotation.claim, host)
     general = "Check the NodeClaim's earlier Events and Karpenter's log for the cause"
     return general if hazard is None else hazard.detail
 

@@ -10,7 +10,7 @@ from hooks import names
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
-from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
+from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker, start_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, Finding
@@ -34,6 +34,7 @@ from hooks.rotation.state.annotations import (
     record_rotation_start,
     reserve_workloads,
 )
+from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
@@ -54,7 +55,7 @@ def begin(view: View) -> Decision:
         return _idle(view, no_policy, Selection())
     pool_blocker = governed.pool_blocker
     if pool_blocker is not None and pool_blocker.reason is not Reason.DRY_RUN:
-        return _idle(view, pool_blocker, Selection())
+        return _start_trial(view, governed) or _idle(view, pool_blocker, Selection())
     selection, capacity_blocker = choose(
         partial(select, governed.situation, view.reader), partial(_capacity_blocker, view, governed)
     )
@@ -69,6 +70,23 @@ def begin(view: View) -> Decision:
             view, StartBlocker(pool_blocker.reason, detail=_dry_run_message(claim, mode)), selection
         )
     return _start(view, governed.candidate(view.reader, claim, mode), selection)
+
+
+def _start_trial(view: View, governed: Governed) -> Decision | None:
+    """Start the one rotation that a halt allows, if the halt names a trial that passes all other checks."""
+    halt = halt_of(view.pool, governed.policy)
+    claim = None if halt is None else view.claim_named(halt.trial)
+    if claim is None:
+        return None
+    trial = Governed(view.obs, governed.policy)
+    trial.situation.rotated_claim = claim.name
+    candidate = trial.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
+    blocker = start_blocker(candidate)
+    if blocker is None:
+        return _start(view, candidate, Selection(claim, candidate.workloads))
+    own = trial.pool_blocker is None
+    skipped = Selection(blocked=((claim, blocker),) * own, next_change=blocker.until)
+    return _idle(view, governed.pool_blocker or blocker, skipped)
 
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:

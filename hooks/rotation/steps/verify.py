@@ -2,7 +2,7 @@
 
 A verification begins when the old NodeClaim is gone, and is stored in the lane's ``verifying`` annotation.
 Each sync reviews the verifications of all lanes together, because they share one count of failures.
-:mod:`hooks.rotation.steps.halt` acts on that count.
+:mod:`hooks.rotation.steps.setbacks` keeps that count.
 """
 
 from __future__ import annotations
@@ -17,13 +17,16 @@ from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_pods
+from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
 from hooks.rotation.health.recovery import (
-    fails_by_itself,
     has_relapsed,
     has_scaled_down,
+    is_progressing,
     missing_pods,
+    pods_after_move,
+    quote_cause,
 )
-from hooks.rotation.health.revisions import proven_at, suspect_revisions
+from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.decision import (
     POLL_DELAY,
     Decision,
@@ -35,19 +38,37 @@ from hooks.rotation.model.decision import (
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import ListTooLongError, ReadError
+from hooks.rotation.model.reader import ListTooLongError, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import Broken, Move, Workload
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period
-from hooks.rotation.reports.safety_events import move_event, not_recovered_event
-from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.state.records import blocks_lane, to_annotation
+from hooks.rotation.reports.safety_events import move_event
+from hooks.rotation.selection.candidates import is_pressed_for_time
+from hooks.rotation.state.records import (
+    blocks_lane,
+    recovery_deadline,
+    startup_allowance,
+    to_annotation,
+)
+from hooks.rotation.state.workloads import workloads_of
+from hooks.rotation.steps.waiting import may_wait_from
 
 _NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
 """The settings by which a verification ends if no valid RotationPolicy applies any more."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setback:
+    """A rotation after which workloads have not recovered, or whose successor has turned NotReady."""
+
+    move: Move
+    """The rotation. Its ``workloads`` are the affected ones."""
+    blames_nodes: bool
+    """Whether this rotation alone is evidence against the new nodes."""
+    broken: tuple[Broken, ...] = ()
+    """The workloads that have not recovered. It is empty if the successor has turned NotReady."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,8 +76,7 @@ class Review:
     """What one sync found out about the NodePool's finished rotations."""
 
     upkeep: Upkeep = field(default_factory=Upkeep)
-    failed: tuple[tuple[Move, bool], ...] = ()
-    """Each rotation that has just failed verification, and whether its successor turned NotReady."""
+    setbacks: tuple[Setback, ...] = ()
     succeeded: bool = False
     """Whether a rotation has just shown that new nodes can run workloads."""
     verified: Move | None = None
@@ -65,7 +85,7 @@ class Review:
     def __add__(self, other: Review) -> Review:
         return Review(
             self.upkeep + other.upkeep,
-            self.failed + other.failed,
+            self.setbacks + other.setbacks,
             self.succeeded or other.succeeded,
             self.verified or other.verified,
         )
@@ -91,7 +111,7 @@ def review_rotations(view: View, decision: Decision) -> Review:
         return Review(forget) + review
     reported = any(move.claim == watched.claim for _, move in lanes)
     if _leads_to_a_drain(view, decision) and not reported and _successor_has_failed(view, watched):
-        return review + Review(forget, ((watched, True),))
+        return review + Review(forget, (Setback(watched, blames_nodes=True),))
     return review
 
 
@@ -162,8 +182,9 @@ class _Verification:
         view, move = self._view, self._move
         try:
             watchable = move.pending or view.node_named(move.successor) is not None
-            if watchable and _successor_has_failed(view, move):
-                return self._fail(move.workloads, node_failed=True)
+            # Any node can fail. That says something only about a revision that has not been proven.
+            if move.tests_revision and watchable and _successor_has_failed(view, move):
+                return self._end_with(Setback(self._with_successor(), blames_nodes=True))
             return self._await_workloads() if move.pending else Review(self._store(move))
         except ReadError as error:
             # Without a result the lane stays taken, even beyond recoveryTimeout.
@@ -184,14 +205,39 @@ class _Verification:
         if first is None:
             return self._soak()
         soak = ZERO if move.recovered is None else policy.safety.canary_soak
-        if view.now >= add_clamped(_deadline(move, policy), soak):
-            return self._judge([first, *lagging])
+        # The other workloads are read only if one of them may be allowed more time.
+        awaited = [first, *lagging] if move.startups else [first]
+        if view.now >= add_clamped(recovery_deadline(move, policy.safety, awaited), soak):
+            return self._judge([*awaited, *lagging])
         waiting, recovered = self._wait_for(first), move.recovered
+        if self._only_waits(awaited):
+            return waiting + self._begin_waiting(first)
         if recovered is None or not has_relapsed(view.reader, move, first, recovered):
             return waiting
         # Pods that crash a while after each start must not pass the soak between two crashes.
         relapsed = replace(move, recovered=None, relapsed=True)
         return waiting + Review(Upkeep({self._key: to_annotation(relapsed)}))
+
+    def _only_waits(self, awaited: list[Workload]) -> bool:
+        """Return whether the lane's place should now be freed, because all lagging workloads start slowly."""
+        move, now = self._move, self._view.now
+        if move.waiting or move.canary or not move.surge:
+            return False
+        return now >= may_wait_from(self._policy, self._completed) and all(
+            now - self._completed < startup_allowance(move, each) for each in awaited
+        )
+
+    def _begin_waiting(self, workload: Workload) -> Review:
+        view, move = self._view, self._move
+        took = format_go_duration(startup_allowance(move, workload) / 2)
+        note = (
+            f"{workload.title} is still starting after the rotation of NodeClaim {move.claim}. Its Pod"
+            f" needed {took} the last time. noderotation continues with nodes that share no workload"
+            " with the rotated node."
+        )
+        event = move_event(view.pool, move, names.ROTATION_WAITING, note, view.now)
+        changes = {self._key: to_annotation(replace(move, waiting=True))}
+        return Review(Upkeep(changes, events=(event,)))
 
     def _wait_for(self, workload: Workload) -> Review:
         move = self._move
@@ -217,37 +263,42 @@ class _Verification:
         return Review(Upkeep(reports=(line,), events=events, resync_after=delay))
 
     def _judge(self, lagging: list[Workload]) -> Review:
-        """End a verification that has timed out. It fails unless the workloads' own faults explain that."""
-        view, move = self._view, self._with_successor()
-        timeout = self._policy.safety.recovery_timeout
-        broken = [each for each in lagging if not has_scaled_down(view.reader, each)]
+        """End a verification that has timed out, and report the workloads that are broken."""
+        view, reader, move = self._view, self._view.reader, self._with_successor()
+        recently = view.now - self._policy.safety.recovery_timeout / 2
+        broken = [
+            each
+            for each in lagging
+            if not has_scaled_down(reader, each)
+            and not is_progressing(reader, move, each, recently)
+        ]
         if not broken:
             return self._soak()
-        suspects = suspect_revisions(view.obs, move)
-        blamed = [
-            each
-            for each in broken
-            if not fails_by_itself(
-                view.reader, view.obs.claims, move, each, view.now, timeout, suspects=suspects
-            )
-        ]
-        if not blamed:
-            event = not_recovered_event(view.pool, move, broken, view.now)
-            return Review(Upkeep({self._key: None}, writes=(event,)))
-        failure = self._fail(tuple(blamed), node_failed=False)
-        if move.surge:
-            return failure
-        waiting = self._wait_for(blamed[0])
+        on_new_node = any(fails_on_new_node(reader, view.obs.claims, move, e) for e in broken)
+        no_node = any(got_no_node(reader, move, each) for each in broken)
+        setback = Setback(
+            replace(move, workloads=tuple(broken), startups=(), waiting=False),
+            blames_nodes=no_node or (on_new_node and move.tests_revision),
+            broken=tuple(self._describe(each) for each in broken),
+        )
         # With `workloadChecks: Warn` no halt follows, so the lane of a Recreate stays taken instead.
-        return waiting + (failure if self._policy.safety.enforce else Review(failed=failure.failed))
+        if not move.surge and not self._policy.safety.enforce and (on_new_node or no_node):
+            return self._wait_for(broken[0]) + Review(setbacks=(setback,))
+        return self._end_with(setback)
 
-    def _fail(self, workloads: tuple[Workload, ...], *, node_failed: bool) -> Review:
-        move = replace(self._with_successor(), workloads=workloads)
+    def _describe(self, workload: Workload) -> Broken:
+        reader, move = self._view.reader, self._move
+        pods = pods_after_move(reader, move, workload)
+        groups = tuple(sorted(workloads_of(pods, budgets_of(reader, pods))))
+        cause = quote_cause(reader, workload, pods)
+        return Broken(workload, move.claim, move.started, cause, groups, suspect=True)
+
+    def _end_with(self, setback: Setback) -> Review:
         changes: dict[str, str | None] = {self._key: None}
         watched = self._view.pool.last_verified
-        if watched is not None and watched.claim == move.claim:
+        if watched is not None and watched.claim == setback.move.claim:
             changes[names.LAST_VERIFIED] = None
-        return Review(Upkeep(changes), ((move, node_failed),))
+        return Review(Upkeep(changes), (setback,))
 
     def _with_successor(self) -> Move:
         """Return the record with a successor. For a rotation without a surge, that is the first new node."""
@@ -259,7 +310,13 @@ class _Verification:
         if move.successor or first is None:
             return move
         node = first.node_name if first.ready else ""
-        return replace(move, successor=node, new=first.revision, drifted=first.drifted)
+        move = replace(move, successor=node, new=first.revision, drifted=first.drifted)
+        if move.tests_revision or not move.changes_revision:
+            return move
+        # The node may have another revision than the one that was expected when the rotation started.
+        view, soak = self._view, self._policy.safety.canary_soak
+        proof = proven_at(view.reader, view.obs.claims, move.new, soak, move.started)
+        return move if proof is not None and proof <= move.started else replace(move, proven=False)
 
     def _soak(self) -> Review:
         """Finish the verification of recovered workloads, unless a changed revision must soak first."""
@@ -272,19 +329,21 @@ class _Verification:
         )
         # The request can still show the successor as Ready when the search for a proof finds it NotReady.
         if may_be_unproven and proof is None and _is_not_ready(view, move.successor):
-            return self._fail(move.workloads, node_failed=True)
+            return self._end_with(Setback(move, blames_nodes=True))
         recovered = move.recovered or view.now.replace(microsecond=0)
         # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
         # then a canary again. Nor does a soak add anything if the old node had the same revision.
-        if proof is not None and move.new != move.old:
+        if proof is not None and move.changes_revision:
             soaked = add_clamped(recovered, safety.canary_soak)
             # After a relapse, a proof by some other Pod does not end the soak, and neither does haste.
             until = soaked if move.relapsed else min(proof, soaked)
             if view.now < until and (move.relapsed or not self._is_pressed_for_time()):
-                soaking = replace(move, canary=True, recovered=recovered)
+                soaking = replace(move, canary=True, recovered=recovered, waiting=False)
                 delay = delay_until_next_sync(view.now, until, view.now + POLL_DELAY * 2)
                 return Review(self._store(soaking) + Upkeep(resync_after=delay))
         verified = replace(move, workloads=(), canary=False, recovered=None, relapsed=False)
+        proven = False if move.tests_revision else None
+        verified = replace(verified, proven=proven, startups=(), waiting=False)
         took = format_go_duration(elapsed(self._completed, view.now))
         fields = (("nodeclaim", move.claim), ("took", took))
         line = LogLine(
@@ -296,9 +355,7 @@ class _Verification:
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""
         governed = self._view.governed
-        queue = [] if governed is None else rotation_queue(governed.situation).claims
-        waiting = (Queued(claim, blocked=False) for claim in queue)
-        return bool(on_last_chance(self._policy, waiting, self._view.now))
+        return governed is not None and is_pressed_for_time(governed.situation)
 
     def _watch(self, move: Move) -> Upkeep:
         """Return the change that keeps watching the successor, unless an earlier one is still watched."""
@@ -306,7 +363,7 @@ class _Verification:
         now, watched = self._view.now, self._view.pool.last_verified
         busy = watched is not None and now < _deadline(watched, self._policy)
         over = now >= _deadline(move, self._policy) or not _has_more_to_rotate(self._view)
-        if busy or over or not move.successor:
+        if busy or over or not move.successor or not move.tests_revision:
             return Upkeep()
         return Upkeep({names.LAST_VERIFIED: to_annotation(move)})
 

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
 from hooks.rotation.model.images import PrePull
-from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy, default_jobs
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.windows import day_names, format_clock
 
@@ -31,8 +31,11 @@ def manifest_of(policy: Policy) -> Fields:
         ],
         **_differences(_settings(policy), _settings(DEFAULT_POLICY)),
     }
-    if policy.jobs is not None:
-        spec["jobs"] = _differences(_jobs(policy.jobs), _jobs(Jobs()))
+    if policy.jobs != default_jobs(policy.safety):
+        jobs = policy.jobs
+        spec["jobs"] = (
+            {"enabled": False} if jobs is None else _differences(_jobs(jobs), _jobs(Jobs()))
+        )
     if policy.pre_pull is not None:
         settings = _differences(_pre_pull(policy.pre_pull), _pre_pull(PrePull()))
         spec["prePull"] = {"enabled": True, **settings}
@@ -76,7 +79,7 @@ def _settings(policy: Policy) -> Fields:
         },
         "safety": {
             "workloadChecks": "Enforce" if safety.enforce else "Warn",
-            "onLastChance": "Rotate" if safety.rotate_on_last_chance else "Expire",
+            "onLastChance": safety.on_last_chance.value,
             "recoveryTimeout": safety.recovery_timeout,
             "canarySoak": safety.canary_soak,
             "failureThreshold": safety.failure_threshold,

@@ -100,6 +100,9 @@ class Live:
     ) -> tuple[Pod, ...]:
         return ()
 
+    def autoscalers(self, _namespace: str) -> tuple[()]:
+        return ()
+
     def daemon_set(self, _namespace: str, _name: str) -> None:
         return None
 

@@ -8,10 +8,12 @@ import pytest
 
 from hooks.cluster.errors import Refused
 from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard, find_hazards
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Budget
-from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Broken, Unrecovered, Workload
 from hooks.rotation.model.selectors import Selector
 from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
@@ -126,9 +128,26 @@ def test_the_most_serious_hazard_comes_first() -> None:
 @pytest.mark.parametrize("reason", HAZARD_REASONS)
 def test_the_policy_decides_what_blocks_on_the_last_chance(reason: Reason) -> None:
     def blocks(safety: Safety, *, last_chance: bool) -> bool:
-        return blocking_hazard([Hazard(reason, "")], safety, last_chance=last_chance) is not None
+        policy = replace(DEFAULT_POLICY, safety=safety)
+        return bool(
+            blocking_hazard([Hazard(reason, "")], policy, OLD, NOW, last_chance=last_chance)
+        )
 
-    assert blocks(Safety(), last_chance=False)
-    assert blocks(Safety(), last_chance=True) is (reason is Reason.JOB_PROTECTED)
-    assert blocks(Safety(rotate_on_last_chance=False), last_chance=True)
+    rotate = Safety(on_last_chance=OnLastChance.ROTATE)
+    assert blocks(rotate, last_chance=False)
+    assert blocks(rotate, last_chance=True) is (reason is Reason.JOB_PROTECTED)
+    assert blocks(Safety(on_last_chance=OnLastChance.EXPIRE), last_chance=True)
+    assert blocks(Safety(), last_chance=True)
     assert blocks(Safety(enforce=False), last_chance=False) is (reason is Reason.JOB_RUNNING)
+
+
+@pytest.mark.parametrize(("recovered", "blocked"), [(False, True), (True, False)])
+def test_a_workload_that_a_rotation_has_broken_loses_no_further_pod_in_any_node_pool(
+    recovered: bool, blocked: bool
+) -> None:
+    """One Pod of twelve is missing, which the PDB and the limit of a quarter would both tolerate."""
+    broken = Broken(Workload("shop", "StatefulSet", "db", 12), "gone", NOW - 60 * MINUTE)
+    others = (pod(f"db-{n}", "other", ready=recovered or n > 1) for n in range(1, 12))
+    pools = [Pool("another", unrecovered=Unrecovered((broken,)))]
+    reader = reader_of(pod("db-0"), *others, wanted={"db": 12}, pdbs=[OPEN], pools=pools)
+    assert reasons(reader) == [Reason.WORKLOAD_DEGRADED] * blocked

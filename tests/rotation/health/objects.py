@@ -7,8 +7,9 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any, cast
 
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Budget, Controller, Pod
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, Reader, ReadError
 from hooks.rotation.model.selectors import Selector, matches
 
@@ -54,6 +55,16 @@ class _Reader:
     nodes: Sequence[Node]
     claims: Sequence[Claim]
     error: ReadError | None
+    node_pools: Sequence[Pool]
+    scalers: Sequence[Autoscaler] | ReadError
+
+    def pools(self) -> tuple[Pool, ...]:
+        return tuple(self.node_pools)
+
+    def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
+        if isinstance(self.scalers, ReadError):
+            raise self.scalers
+        return tuple(each for each in self.scalers if each.namespace == namespace)
 
     def claim(self, name: str) -> Claim | None:
         return next((each for each in self.claims if each.name == name), None)
@@ -101,6 +112,8 @@ def reader_of(
     nodes: Sequence[Node] = (),
     claims: Sequence[Claim] = (),
     error: ReadError | None = None,
+    pools: Sequence[Pool] = (),
+    scalers: Sequence[Autoscaler] | ReadError = (),
 ) -> Reader:
     """Return a reader of the given objects. It has only the methods that the health checks call.
 
@@ -111,4 +124,4 @@ def reader_of(
         name: each if isinstance(each, Controller) else Controller(app(name), each)
         for name, each in (wanted or {}).items()
     }
-    return cast("Reader", _Reader(pods, controllers, pdbs, nodes, claims, error))
+    return cast("Reader", _Reader(pods, controllers, pdbs, nodes, claims, error, pools, scalers))

@@ -1,8 +1,7 @@
-"""Tests when a moved workload has recovered, and when the new node is to blame if it has not."""
+"""Tests when a moved workload has recovered, and what is reported if it has not."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -11,23 +10,22 @@ import pytest
 from hooks.cluster.errors import OutOfTime, Refused
 from hooks.rotation.health.recovery import (
     count_before_drain,
-    fails_by_itself,
     has_relapsed,
+    is_progressing,
     may_be_crash_looping,
     missing_pods,
+    quote_cause,
+    slow_startups,
 )
-from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Move, Revision, Workload
-from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, claim, pod, reader_of
+from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
 STARTED = NOW - 20 * MINUTE
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
 DB = Workload("shop", "StatefulSet", "db", 3)
 JOB = Workload("shop", "Job", "report", 2, finite=True)
 MOVE = Move("gone", STARTED, (DB,), GOOD, NEW, "new")
-CLAIMS = (claim("old", revision=GOOD), claim("early", revision=NEW), claim("later", NOW - MINUTE))
-NODES = (Node("foreign-old", created=LAST_WEEK), Node("foreign-new", created=NOW - MINUTE))
 
 
 def down(name: str, node: str, revision: str = "1") -> Pod:
@@ -38,11 +36,9 @@ def up(name: str) -> Pod:
     return pod(name, labels={"app": "db", "controller-revision-hash": "1"})
 
 
-def blames_the_workload(pods: Sequence[Pod], workload: Workload = DB) -> bool:
-    reader = reader_of(*pods, wanted={"db": 3, "report": 2}, nodes=NODES)
-    return fails_by_itself(
-        reader, CLAIMS, MOVE, workload, NOW, 15 * MINUTE, suspects=frozenset({NEW})
-    )
+def progresses(pods: list[Pod], workload: Workload = DB) -> bool:
+    reader = reader_of(*pods, wanted={"db": 3, "report": 2})
+    return is_progressing(reader, MOVE, workload, NOW - 7 * MINUTE)
 
 
 def test_only_workloads_with_a_ready_pod_that_can_move_are_recorded() -> None:
@@ -56,17 +52,19 @@ def test_only_workloads_with_a_ready_pod_that_can_move_are_recorded() -> None:
         pod("deleted-0"),
         wanted={"db": 2, "crashing": 1, "pinned": 1},
     )
-    assert list(count_before_drain(reader, "old")) == [Workload("shop", "StatefulSet", "db", 1, 1)]
+    assert list(count_before_drain(reader, "old", NOW)) == [
+        Workload("shop", "StatefulSet", "db", 1, 1)
+    ]
 
 
 def test_a_workload_that_may_not_be_read_is_not_recorded() -> None:
     reader = reader_of(pod("db-0"), error=Refused(403, "forbidden"))
-    assert list(count_before_drain(reader, "old")) == []
+    assert list(count_before_drain(reader, "old", NOW)) == []
 
 
 def test_a_sync_that_runs_out_of_time_records_no_incomplete_list() -> None:
     with pytest.raises(OutOfTime):
-        list(count_before_drain(reader_of(pod("db-0"), error=OutOfTime("late")), "old"))
+        list(count_before_drain(reader_of(pod("db-0"), error=OutOfTime("late")), "old", NOW))
 
 
 @pytest.mark.parametrize(
@@ -106,27 +104,28 @@ def test_a_new_pod_of_a_job_does_not_hide_an_earlier_one_that_is_stuck(
 
 
 @pytest.mark.parametrize(
-    ("pods", "own_fault"),
-    [
-        pytest.param([up("db-0"), down("db-2", "new")], False, id="only on the successor"),
-        pytest.param([up("db-0"), down("db-2", "")], False, id="unscheduled"),
-        pytest.param([up("db-0"), down("db-2", "later")], False, id="on another new node"),
-        pytest.param([up("db-0"), down("db-2", "early")], False, id="on the new revision"),
-        pytest.param([down("db-2", "foreign-new")], False, id="on a new node of another NodePool"),
-        pytest.param([down("db-2", "foreign-old")], True, id="on an old node of another NodePool"),
-        pytest.param([up("db-0"), down("db-1", "old"), down("db-2", "new")], True, id="on both"),
-        pytest.param([down("db-0", "old")], True, id="an earlier Pod blocks the missing one"),
-        pytest.param([up("db-0")], False, id="a Pod is missing without an explanation"),
-    ],
+    ("restarts", "ready_for", "counted"),
+    [(1, 1, True), (2, 1, False), (9, 61, True), (10, 600, False), (400, 1, False)],
 )
-def test_a_workload_fails_by_itself_if_it_fails_on_old_nodes(
-    pods: list[Pod], own_fault: bool
+def test_a_pod_that_has_been_restarting_is_not_expected_to_recover(
+    restarts: int, ready_for: int, counted: bool
 ) -> None:
-    assert blames_the_workload(pods) is own_fault
+    shaky = pod("db-0", restarts=restarts, ready_since=NOW - ready_for * MINUTE)
+    alone = count_before_drain(reader_of(shaky, wanted={"db": 1}), "old", NOW)
+    assert [each.ready for each in alone] == [1] * counted
+    both = count_before_drain(reader_of(shaky, pod("db-1"), wanted={"db": 2}), "old", NOW)
+    assert [each.ready for each in both] == [1 + counted]
+
+
+@pytest.mark.parametrize(("minutes", "recorded"), [(5, False), (25, True), (181, False)])
+def test_only_a_slow_start_is_recorded(minutes: int, recorded: bool) -> None:
+    slow = pod("db-0", created=NOW, ready_since=NOW + minutes * MINUTE)
+    pods = [slow, pod("db-1", created=NOW, ready_since=NOW), pod("db-2")]
+    assert slow_startups(pods) == (("StatefulSet shop/db", minutes * 60),) * recorded
 
 
 @pytest.mark.parametrize(
-    ("ready_age", "unready_age", "revision", "own_fault"),
+    ("ready_age", "unready_age", "revision", "expected"),
     [
         pytest.param(3, 1, "1", True, id="the rollout progresses"),
         pytest.param(12, 9, "1", False, id="its latest Pod is stuck"),
@@ -134,70 +133,56 @@ def test_a_workload_fails_by_itself_if_it_fails_on_old_nodes(
         pytest.param(3, 1, "2", False, id="no Pod of that version has started"),
     ],
 )
-def test_a_long_rollout_is_not_blamed_on_the_new_node(
-    ready_age: int, unready_age: int, revision: str, own_fault: bool
+def test_a_long_rollout_is_not_a_broken_workload(
+    ready_age: int, unready_age: int, revision: str, expected: bool
 ) -> None:
     pods = [
         replace(up("db-1"), created=NOW - ready_age * MINUTE),
         replace(down("db-0", "new", revision), created=NOW - unready_age * MINUTE),
     ]
-    assert blames_the_workload(pods) is own_fault
+    assert progresses(pods) is expected
 
 
-@pytest.mark.parametrize("others_run", [True, False])
-def test_a_node_of_a_third_revision_is_old_only_if_other_pods_run_on_it(others_run: bool) -> None:
-    claims = (*CLAIMS, claim("third", revision=Revision("ami-third")))
-    other = pod("web-0", "third", ready=others_run, controller_name="web", labels={"app": "web"})
-    reader = reader_of(
-        down("db-0", "third"), other, wanted={"db": 3}, nodes=[Node("third", ready=True)]
-    )
-    own_fault = fails_by_itself(
-        reader, claims, MOVE, DB, NOW, 15 * MINUTE, suspects=frozenset({NEW})
-    )
-    assert own_fault is others_run
+def test_a_workload_whose_pod_cannot_be_created_does_not_progress() -> None:
+    assert not progresses([replace(up("db-0"), created=NOW)])
 
 
-@pytest.mark.parametrize(("revision", "own_fault"), [("1", False), ("2", True)])
-def test_a_pod_that_failed_before_is_an_excuse_only_if_its_whole_rollout_fails(
-    revision: str, own_fault: bool
-) -> None:
-    pods = up("db-0"), down("db-1", "old", revision), down("db-2", "new", revision)
-    assert blames_the_workload(pods, DB._replace(ready=2, unready=1)) is own_fault
-
-
-@pytest.mark.parametrize(("minutes", "own_fault"), [(1, True), (10, False)])
-def test_only_a_stuck_pod_of_a_job_counts_against_the_new_node(
-    minutes: int, own_fault: bool
-) -> None:
+@pytest.mark.parametrize(("minutes", "expected"), [(1, True), (10, False)])
+def test_a_job_progresses_unless_a_pod_is_stuck(minutes: int, expected: bool) -> None:
     created = NOW - minutes * MINUTE
     starting = pod("report-a", "new", ready=False, controller_kind="Job", created=created)
-    assert blames_the_workload([starting], JOB) is own_fault
-
-
-@pytest.mark.parametrize(("node", "own_fault"), [("old", True), ("new", False)])
-def test_the_successor_stands_for_a_workload_that_is_too_large_to_list(
-    node: str, own_fault: bool
-) -> None:
-    pods = [*(up(f"db-{n}") for n in range(500)), down("db-500", node)]
-    assert blames_the_workload(pods) is own_fault
-
-
-def test_a_pod_that_has_only_just_failed_on_an_old_node_excuses_nothing() -> None:
-    recent = replace(down("db-1", "old"), ready_since=NOW - MINUTE)
-    assert not blames_the_workload([down("db-0", "new"), recent, up("db-2")])
+    assert progresses([starting], JOB) is expected
 
 
 @pytest.mark.parametrize(
-    ("phases", "excused"), [(["Failed"], False), (["Failed", "Succeeded"], True)]
+    ("phases", "expected"), [(["Failed"], False), (["Failed", "Succeeded"], True)]
 )
-def test_a_job_whose_pods_all_fail_on_the_successor_is_not_excused(
-    phases: list[str], excused: bool
+def test_a_job_whose_pods_all_fail_on_the_successor_does_not_progress(
+    phases: list[str], expected: bool
 ) -> None:
     tried = [
         replace(pod(f"report-{n}", "new", ready=False, controller_kind="Job"), phase=phase)
         for n, phase in enumerate(phases)
     ]
-    assert blames_the_workload(tried, JOB) is excused
+    assert progresses(tried, JOB) is expected
+
+
+@pytest.mark.parametrize(
+    ("of_controller", "of_container", "condition", "quote"),
+    [
+        ("exceeded quota", "x", "y", 'StatefulSet shop/db reports "exceeded quota"'),
+        ("", "ImagePullBackOff", "y", 'Pod shop/db-0 reports "ImagePullBackOff"'),
+        ("", "", "0/3 nodes are available", 'Pod shop/db-0 reports "0/3 nodes are available"'),
+        ("", "", "", ""),
+    ],
+)
+def test_the_cause_is_quoted_and_never_guessed(
+    of_controller: str, of_container: str, condition: str, quote: str
+) -> None:
+    conditions = (("PodScheduled", "False", condition),)
+    failing = pod("db-0", phase="Pending", problem=of_container, conditions=conditions)
+    reader = reader_of(wanted={"db": Controller(app("db"), 1, problem=of_controller)})
+    assert quote_cause(reader, DB, [failing, pod("db-1")]) == quote
 
 
 @pytest.mark.parametrize(("age", "relapsed"), [(60, False), (15, True), (1, False)])
@@ -216,7 +201,7 @@ def test_a_pod_that_has_crashed_must_stay_ready_for_a_while(
     moved = replace(
         pod("db-0", "new"),
         created=STARTED,
-        restarted=restarted,
+        restarts=int(restarted),
         ready_since=NOW - ready_for * MINUTE,
     )
     others = (pod(f"db-{n}") for n in range(1, replicas))

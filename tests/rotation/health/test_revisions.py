@@ -7,12 +7,10 @@ from datetime import datetime
 
 import pytest
 
-from hooks.rotation.health.revisions import proven_at, suspect_revisions
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.records import Failures, Move, Revision
+from hooks.rotation.model.records import Revision
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 
 NEW = Revision("ami-new", "1", "1")
@@ -55,23 +53,5 @@ def test_each_part_of_the_revision_must_match(part: str) -> None:
     assert proof(WORKING, host=claim("new", revision=NEW._replace(**{part: "other"}))) is None
 
 
-OLD, NEWER = Revision("ami-old"), Revision("ami-newer")
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "failed_on", "suspects"),
-    [
-        pytest.param(OLD, NEWER, None, {NEWER}, id="the revision of the successor"),
-        pytest.param(OLD, None, None, {NEW}, id="without a successor, that of the newest node"),
-        pytest.param(NEW, NEW, None, set(), id="none if the revision has not changed"),
-        pytest.param(NEW, NEW, NEW, {NEW}, id="unless it has failed before"),
-        pytest.param(OLD, NEWER, NEW, {NEW, NEWER}, id="also the one that has failed before"),
-    ],
-)
-def test_which_revisions_may_have_broken_a_workload(
-    old: Revision, new: Revision | None, failed_on: Revision | None, suspects: set[Revision]
-) -> None:
-    failures = failed_on and Failures(1, NOW, Move("earlier", NOW, old=OLD, new=failed_on))
-    pool = Pool(name="api", uid="api", resource_version="1", failures=failures)
-    obs = Observation(NOW, pool, claims=(replace(HOST, registered=True),))
-    assert suspect_revisions(obs, Move("gone", NOW, old=old, new=new)) == suspects
+def test_a_drifted_node_proves_nothing() -> None:
+    assert proof(WORKING, host=replace(HOST, drifted=True)) is None

@@ -6,7 +6,7 @@ import pytest
 
 from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures, Move, Revision, Workload
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
@@ -34,7 +34,7 @@ def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
     workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(250))
     move = Move("old", NOW, workloads, Revision("ami-good"))
     note = halted_event(POOL, Failures(1, NOW, move, deadline=NOW), NOW).note
-    assert "Deployment shop/service-010 and 239 more. The new image" in note
+    assert "Deployment shop/service-004 and 245 more. The new image" in note
     assert "The new image is unknown, and the last good image is ami-good." in note
     assert note.endswith("run `noderotation resume api`.")
     assert len(note) <= MAX_NOTE_BYTES
@@ -43,8 +43,16 @@ def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
 @pytest.mark.parametrize("reason", HAZARD_REASONS)
 def test_the_warning_of_a_skipped_node_keeps_its_advice_with_250_pods(reason: Reason) -> None:
     hazards = [Hazard(reason, f"Pod shop/{'x' * 100}-{n} is protected") for n in range(250)]
-    summary = blocking_hazard(hazards, Safety(), last_chance=False)
+    summary = blocking_hazard(hazards, DEFAULT_POLICY, claim("old"), NOW, last_chance=False)
     assert summary is not None
     assert "; and 247 more. " in summary.detail
     assert summary.detail.endswith(f". {reason.traits.event_advice}")
     assert len(summary.detail) < MAX_NOTE_BYTES
+
+
+def test_the_warning_of_a_halt_keeps_its_advice_with_a_long_cause() -> None:
+    workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(9))
+    move = Move("old", NOW, workloads, successor="n" * 63)
+    note = halted_event(POOL, Failures(1, NOW, move, cause="x" * 400), NOW).note
+    assert note.endswith("run `noderotation resume api`.")
+    assert len(note) <= MAX_NOTE_BYTES

@@ -1,0 +1,120 @@
+"""Decides from when a blocker is *lasting*, which means that Karpenter would have to force it too.
+
+With ``onLastChance: Auto``, a node is drained in spite of a blocker only if the blocker is lasting. The ages
+of blockers come from the conditions that Kubernetes keeps, so nothing has to watch them between windows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from hooks import names
+from hooks.rotation.checks.drain_blockers import do_not_disrupt_blocker
+from hooks.rotation.health.controllers import read_health, workloads_of_pods
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.pods import Autoscaler, Budget, Pod
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.policy.schedule import deadline, duration_or_none
+
+LASTING_AGE: Final = timedelta(days=7)
+"""The age from which any blocker is lasting. A week covers nights and weekends."""
+_DAY: Final = timedelta(days=1)
+_FIRST_STATUS: Final = timedelta(minutes=1)
+"""How long after a PDB's creation a change of its condition may just be its first status."""
+
+
+class Outlook(NamedTuple):
+    """From when a blocker is lasting. Before that, ``doubt`` says why it may end by itself."""
+
+    lasting_from: datetime = NEVER
+    doubt: str = ""
+
+
+LASTING: Final = Outlook(ALWAYS)
+UNKNOWN: Final = Outlook(NEVER, "noderotation cannot tell whether the problem will last")
+
+
+def outlook_of_age(since: ParsedTime, doubt: str) -> Outlook:
+    """Return the outlook of a blocker that has been there without a break since the given time."""
+    return Outlook(add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER, doubt)
+
+
+def outlook_of_shortage(pods: Iterable[Pod]) -> Outlook:
+    """Return the outlook of a degraded workload, going by the Pod that has been unready the longest."""
+    times = (pod.ready_since or pod.created for pod in pods if not pod.ready)
+    since = min((at for at in times if isinstance(at, datetime)), default=None)
+    return outlook_of_age(since, "the workload may recover")
+
+
+def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:
+    """Return the outlook of a long-running Pod's ``do-not-disrupt`` annotation."""
+    forced = add_clamped(forced_by_karpenter(claim), -pod.grace)
+    known = pod.do_not_disrupt == names.TRUE or isinstance(pod.started, datetime)
+    if known and do_not_disrupt_blocker(pod, forced):
+        return LASTING
+    return Outlook(NEVER, "the protection ends before Karpenter would delete the Pod")
+
+
+def forced_by_karpenter(claim: Claim) -> datetime:
+    """Return when the last Pod is stopped if Karpenter expires the node."""
+    grace = duration_or_none(claim.termination_grace_period) or ZERO
+    return add_clamped(deadline(claim) or NEVER, grace)
+
+
+def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget], now: datetime) -> Outlook:
+    """Return the outlook of the PDB that refuses a Pod's eviction, or of the several PDBs that match it."""
+    if len(budgets) > 1:
+        times = (each.created for each in budgets if isinstance(each.created, datetime))
+        doubt = next(filter(None, map(_operator_doubt, budgets)), "")
+        return outlook_of_age(max(times, default=None), doubt) if doubt else LASTING
+    (budget,) = budgets
+    try:
+        doubt = _why_budget_may_open(reader, budget, now)
+    except ReadTimeoutError:
+        raise
+    except ReadError as error:
+        doubt = (
+            f"noderotation cannot tell whether the PodDisruptionBudget will open (error: {error})"
+        )
+    return outlook_of_age(budget.changed, doubt) if doubt else LASTING
+
+
+def _operator_doubt(budget: Budget) -> str:
+    return budget.owner and f"the PodDisruptionBudget's owner, {budget.owner}, may change it"
+
+
+def _why_budget_may_open(reader: Reader, budget: Budget, now: datetime) -> str:
+    """Return why a PDB that allows no disruption may allow one later, or "" if it never can as written."""
+    if budget.owner:
+        return _operator_doubt(budget)
+    recovers = "the PodDisruptionBudget allows an eviction again when its workload has recovered"
+    if not budget.never_allows:
+        return recovers
+    pods = reader.active_pods(budget.namespace, budget.selector or Selector())
+    for workload in workloads_of_pods(pods):
+        health = read_health(reader, workload)
+        if health.ready < health.size:
+            return recovers
+        scalers = reader.autoscalers(budget.namespace) if budget.opens_with_more_pods else ()
+        for each in scalers:
+            if _scales(each, workload) and each.max_replicas > health.size:
+                return f"HorizontalPodAutoscaler {each.name} can add a Pod"
+    # Anything can scale a workload or edit a PDB on a daily schedule.
+    changed, created = budget.changed, budget.created
+    if isinstance(changed, datetime) and isinstance(created, datetime):
+        was_open = changed - created > _FIRST_STATUS and now - changed < _DAY
+        return "the PodDisruptionBudget allowed an eviction within the last day" * was_open
+    return ""
+
+
+def _scales(autoscaler: Autoscaler, workload: Workload) -> bool:
+    if autoscaler.target_kind in {"Deployment", "ReplicaSet", "StatefulSet"}:
+        return (autoscaler.target_kind, autoscaler.target_name) == (workload.kind, workload.name)
+    # A custom resource, such as an Argo Rollout, names the controllers of its Pods after itself.
+    return autoscaler.target_name in workload.name

@@ -1,0 +1,72 @@
+"""Decides whether a Pod's failure says anything about the new node on which the Pod runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final
+
+from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move, version_of
+from hooks.rotation.health.recovery import has_only_failed, moved_pods, pods_after_move
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.records import Move, Workload
+
+_MAX_PODS_EXAMINED: Final = 20
+
+
+def new_claims(claims: Sequence[Claim], move: Move) -> list[Claim]:
+    """Return the successor of ``move``, the NodeClaims that are like it, and those created since."""
+    successor = successor_claim(claims, move)
+    # Karpenter rewrites all hashes when their version changes, so the stored revision may be outdated.
+    revision = move.new if successor is None else successor.revision
+    return [
+        claim
+        for claim in claims
+        if claim is successor
+        or claim.created >= move.started
+        or (claim.revision == revision and not claim.drifted and move.changes_revision)
+    ]
+
+
+def successor_claim(claims: Iterable[Claim], move: Move) -> Claim | None:
+    """Return the NodeClaim of the rotation's successor, or None if it is unknown or gone."""
+    return next((c for c in claims if move.successor and c.node_name == move.successor), None)
+
+
+def fails_on_new_node(
+    reader: Reader, claims: Sequence[Claim], move: Move, workload: Workload
+) -> bool:
+    """Return whether a moved Pod of the workload fails on a new node, and nothing clears that node."""
+    new = {move.successor, *(claim.node_name for claim in new_claims(claims, move))} - {""}
+    pods = pods_after_move(reader, move, workload)
+    failing = [p for p in moved_pods(reader, move, workload) if not p.ready and p.node_name in new]
+    return (workload.finite and has_only_failed(reader, move, workload)) or any(
+        not _is_the_only_one_not_to_start(reader, pod, workload)
+        and not version_fails_on_old_node(pod, pods, lambda node: node not in new)
+        for pod in failing[:_MAX_PODS_EXAMINED]
+    )
+
+
+def got_no_node(reader: Reader, move: Move, workload: Workload) -> bool:
+    """Return whether a rotation without a successor has left a Pod of the workload unscheduled."""
+    return not move.surge and any(not pod.node_name for pod in moved_pods(reader, move, workload))
+
+
+def version_fails_on_old_node(
+    pod: Pod, siblings: Iterable[Pod], is_old: Callable[[str], bool]
+) -> bool:
+    """Return whether the Pod's template is Ready nowhere, and has been tried on an old node too."""
+    same = [other for other in siblings if version_of(other) == version_of(pod)]
+    if version_of(pod) is None or any(other.ready for other in same):
+        return False
+    nodes = sorted({other.node_name for other in same} - {"", pod.node_name})
+    return any(map(is_old, nodes[:_MAX_PODS_EXAMINED]))
+
+
+def _is_the_only_one_not_to_start(reader: Reader, pod: Pod, workload: Workload) -> bool:
+    """Return whether the Pod never started, as with a deleted image, while other workloads run beside it."""
+    if pod.phase != "Pending" or pod.restarts:
+        return False
+    others = ready_pods_to_move(reader.pods_on(pod.node_name))
+    return any(not belongs_to(other, workload) for other in others)

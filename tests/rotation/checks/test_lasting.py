@@ -1,0 +1,157 @@
+"""Tests which blockers ``onLastChance: Auto`` overrides, and from when."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Any
+
+import pytest
+
+from hooks.cluster.errors import OutOfTime, Refused
+from hooks.rotation.checks.hazards import (
+    Hazard,
+    describe_outlook,
+    find_hazards,
+    forcible_from,
+    is_last_chance,
+    job_hazards,
+)
+from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.pods import Autoscaler, Budget, Pod
+from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
+from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim, pod, reader_of
+
+HOUR, DAY = 60 * MINUTE, timedelta(days=1)
+# NOW is a Sunday at 20:00. The node expires on Monday of the following week at 14:00.
+EXPIRY = NOW + 7 * DAY + 18 * HOUR
+IMMINENT = EXPIRY - 2 * HOUR
+OLD = claim("old", expire_after=EXPIRY - LAST_WEEK, termination_grace_period=HOUR)
+POLICY = replace(DEFAULT_POLICY, windows=(Window("UTC", frozenset({2, 5}), 60, 300),))
+LAST_WINDOW = NOW + 5 * DAY + 5 * HOUR
+STRICT = Budget("db", "shop", app("db"), never_allows=True, expected=1)
+SCALER = Autoscaler("db", "shop", "StatefulSet", "db", 3)
+
+
+def hazards_of(*pods: Pod, wanted: int = 1, **objects: Any) -> list[Hazard]:
+    reader = reader_of(*(pods or [pod("db-0")]), wanted={"db": wanted}, **objects)
+    found = find_hazards(reader, Safety(), OLD, NOW) + job_hazards(reader, POLICY, OLD, NOW)
+    assert found
+    return found
+
+
+def allowed(*pods: Pod, **objects: Any) -> datetime:
+    return forcible_from(hazards_of(*pods, **objects), Safety(), OLD)
+
+
+@pytest.mark.parametrize(
+    ("changes", "objects", "expected"),
+    [
+        pytest.param({}, {}, ALWAYS, id="it can never open"),
+        pytest.param({"owner": "Cluster db"}, {}, IMMINENT, id="an operator owns it"),
+        pytest.param({"never_allows": False}, {}, IMMINENT, id="it is only exhausted"),
+        pytest.param({}, {"wanted": 2}, IMMINENT, id="a Pod is missing"),
+        pytest.param({}, {"scalers": [SCALER]}, IMMINENT, id="an autoscaler can add a Pod"),
+        pytest.param({}, {"scalers": [replace(SCALER, max_replicas=1)]}, ALWAYS, id="at its limit"),
+        pytest.param({}, {"scalers": [replace(SCALER, target_name="db2")]}, ALWAYS, id="another's"),
+        pytest.param({}, {"scalers": [replace(SCALER, target_kind="Db")]}, IMMINENT, id="custom"),
+        pytest.param({}, {"scalers": Refused(403, "forbidden")}, IMMINENT, id="no permission"),
+        pytest.param({"opens_with_more_pods": False}, {"scalers": [SCALER]}, ALWAYS, id="zero"),
+        pytest.param({"created": NOW, "changed": NOW}, {}, ALWAYS, id="it was never open"),
+        pytest.param(
+            {"created": LAST_WEEK, "changed": NOW - DAY}, {}, ALWAYS, id="closed for a day"
+        ),
+        pytest.param({"created": LAST_WEEK, "changed": NOW}, {}, NOW + 7 * DAY, id="open today"),
+        pytest.param({"owner": "Db db", "changed": LAST_WEEK}, {}, NOW, id="closed for a week"),
+    ],
+)
+def test_a_pdb_is_lasting_if_it_can_never_open_or_has_been_closed_for_a_week(
+    changes: dict[str, Any], objects: dict[str, Any], expected: datetime
+) -> None:
+    assert allowed(pdbs=[replace(STRICT, **changes)], **objects) == expected
+
+
+def test_a_sync_that_runs_out_of_time_concludes_nothing() -> None:
+    with pytest.raises(OutOfTime):
+        allowed(pdbs=[STRICT], scalers=OutOfTime("late"))
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("", ALWAYS), ("Cluster db", NOW + 7 * DAY)])
+def test_two_pdbs_are_lasting_unless_an_operator_owns_one(owner: str, expected: datetime) -> None:
+    assert allowed(pdbs=[STRICT, replace(STRICT, name="all", owner=owner, created=NOW)]) == expected
+
+
+@pytest.mark.parametrize(
+    ("protection", "started", "expected"),
+    [
+        ("true", NOW, ALWAYS),
+        ("188h", NOW, ALWAYS),
+        ("186h30m", NOW, IMMINENT),
+        ("400h", NOW - 10 * DAY, IMMINENT),
+        ("400h", None, IMMINENT),
+    ],
+)
+def test_a_protection_is_lasting_only_if_karpenter_would_cut_it_short(
+    protection: str, started: datetime | None, expected: datetime
+) -> None:
+    assert allowed(pod("db-0", do_not_disrupt=protection, started=started)) == expected
+
+
+def test_a_degraded_workload_is_lasting_a_week_after_its_first_pod_failed() -> None:
+    down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - n * DAY) for n in (1, 2))
+    assert allowed(pod("db-0"), *down, wanted=3) == NOW + 5 * DAY
+    assert allowed(pod("db-0"), wanted=3) == IMMINENT
+
+
+def test_all_blockers_must_be_lasting() -> None:
+    timed = pod("web-0", do_not_disrupt="24h", started=NOW)
+    assert allowed(pod("db-0"), timed, pdbs=[STRICT]) == IMMINENT
+
+
+@pytest.mark.parametrize(("left", "expected"), [(11 * HOUR, IMMINENT), (9 * DAY, ALWAYS)])
+def test_a_terminating_pod_is_cut_short_only_if_karpenter_would_do_so(
+    left: timedelta, expected: datetime
+) -> None:
+    assert allowed(pod("db-0", deleting=True, ends_by=NOW + left)) == expected
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"ends_by": NOW + HOUR},
+        {"ends_by": None},
+        {"controller_kind": "DaemonSet"},
+        {"phase": "Failed"},
+    ],
+)
+def test_a_terminating_pod_that_a_drain_would_not_harm_is_not_awaited(changes: Any) -> None:
+    leaving = pod("db-0", **{"deleting": True, "ends_by": NOW + DAY, **changes})
+    assert job_hazards(reader_of(leaving), POLICY, OLD, NOW) == []
+
+
+def _last_chance(hazards: list[Hazard], grace: timedelta = HOUR) -> datetime | None:
+    node = replace(OLD, termination_grace_period=grace)
+    minutes = (NOW + n * MINUTE for n in range(0, (EXPIRY - NOW) // MINUTE, 10))
+    return next((at for at in minutes if is_last_chance(POLICY, Lane(), node, hazards, at)), None)
+
+
+def test_the_last_chance_leaves_time_for_the_forced_deletion_inside_the_last_window() -> None:
+    lasting = hazards_of(pdbs=[STRICT])
+    assert _last_chance(lasting) == LAST_WINDOW + 140 * MINUTE
+    assert _last_chance(lasting, 24 * HOUR) == LAST_WINDOW
+
+
+def test_an_unprotected_job_has_until_the_end_of_the_last_window() -> None:
+    assert (
+        _last_chance(hazards_of(pod("db-0", restarts_always=False))) == LAST_WINDOW + 220 * MINUTE
+    )
+
+
+def test_a_blocker_that_may_end_has_no_last_chance_and_the_message_says_why() -> None:
+    hazards = hazards_of(pdbs=[STRICT], scalers=[SCALER])
+    assert _last_chance(hazards) is None
+    assert describe_outlook(hazards, POLICY, OLD, NOW) == (
+        "noderotation will not force the drain, because HorizontalPodAutoscaler db can add a Pod."
+        " If this lasts, Karpenter expires the node"
+    )

@@ -1,0 +1,83 @@
+"""Tests when a Pod that has not recovered is evidence against a new node."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.records import Move, Revision, Workload
+from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
+
+GOOD, NEW = Revision("ami-good"), Revision("ami-new")
+DB = Workload("shop", "StatefulSet", "db", 3)
+MOVE = Move("gone", NOW - 20 * MINUTE, (DB,), GOOD, NEW, "new")
+CLAIMS = (claim("old", revision=GOOD), claim("early", revision=NEW), claim("later", NOW - MINUTE))
+
+
+def member(number: int, node: str, version: str = "1", **changes: Any) -> Pod:
+    labels = {"app": "db", "controller-revision-hash": version}
+    defaults: dict[str, Any] = {"ready": False, "created": NOW - 15 * MINUTE, "labels": labels}
+    return pod(f"db-{number}", node, **defaults | changes)
+
+
+def is_evidence(*pods: Pod, workload: Workload = DB) -> bool:
+    return fails_on_new_node(reader_of(*pods, wanted={"db": 3}), CLAIMS, MOVE, workload)
+
+
+@pytest.mark.parametrize(
+    ("node", "expected"),
+    [("new", True), ("later", True), ("early", True), ("old", False), ("", False)],
+)
+def test_only_a_failure_on_a_new_node_counts(node: str, expected: bool) -> None:
+    assert is_evidence(member(0, node)) is expected
+
+
+def test_a_pod_that_was_failing_before_the_rotation_does_not_count() -> None:
+    assert not is_evidence(member(0, "early", created=NOW - 60 * MINUTE))
+
+
+@pytest.mark.parametrize(
+    ("phase", "restarts", "others_run", "expected"),
+    [
+        ("Pending", 0, True, False),
+        ("Pending", 0, False, True),
+        ("Pending", 3, True, True),
+        ("Running", 0, True, True),
+    ],
+)
+def test_a_pod_that_never_started_does_not_count_if_other_workloads_run_there(
+    phase: str, restarts: int, others_run: bool, expected: bool
+) -> None:
+    failing = member(0, "new", phase=phase, restarts=restarts)
+    assert is_evidence(failing, pod("web-0", "new", ready=others_run)) is expected
+
+
+@pytest.mark.parametrize(("version", "expected"), [("1", True), ("2", False)])
+def test_a_version_that_is_ready_nowhere_and_fails_on_an_old_node_does_not_count(
+    version: str, expected: bool
+) -> None:
+    pods = member(0, "old", ready=True), member(1, "old", version), member(2, "new", version)
+    assert is_evidence(*pods) is expected
+
+
+@pytest.mark.parametrize(("node", "expected"), [("old", False), ("new", True)])
+def test_the_successor_stands_for_a_workload_that_is_too_large_to_list(
+    node: str, expected: bool
+) -> None:
+    healthy = (member(number, "old", ready=True) for number in range(500))
+    assert is_evidence(*healthy, member(500, node)) is expected
+
+
+def test_a_job_whose_pods_all_fail_on_the_successor_counts() -> None:
+    failed = pod("report-a", "new", ready=False, controller_kind="Job", phase="Failed")
+    assert is_evidence(failed, workload=Workload("shop", "Job", "report", 1, finite=True))
+
+
+@pytest.mark.parametrize("surge", [True, False])
+def test_an_unscheduled_pod_counts_only_if_no_successor_was_ready_first(surge: bool) -> None:
+    reader = reader_of(member(0, ""), wanted={"db": 3})
+    assert got_no_node(reader, replace(MOVE, surge=surge), DB) is not surge
