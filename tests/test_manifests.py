@@ -33,6 +33,7 @@ RIGHTS = {
     ("cluster", HOOKS, "", "nodes"): ["get", "list", "patch"],
     ("cluster", HOOKS, "", "pods"): ["list"],
     ("cluster", HOOKS, "policy", "poddisruptionbudgets"): ["list"],
+    ("cluster", HOOKS, "autoscaling", "horizontalpodautoscalers"): ["list"],
     ("cluster", HOOKS, "apps", "daemonsets"): ["get", "list"],
     ("cluster", HOOKS, "apps", "deployments"): ["get"],
     ("cluster", HOOKS, "apps", "replicasets"): ["get"],

@@ -169,6 +169,11 @@ class Rotation:
         self.now = view.now
         self.reader = view.reader
 
+    @lazy
+    def brief_reader(self) -> Reader:
+        """A reader with a short timeout, for the reads that the rotation can do without."""
+        return self.reader.briefly()
+
     @property
     def is_surge(self) -> bool:
         """Whether the rotation provisions the new node before it deletes the old node (the default)."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -64,7 +65,9 @@ def test_budgets_are_read(server: StandIn, reader: Reader) -> None:
     assert reader.budgets("x") == ()
     server.put(BUDGETS, {**thing("web", namespace="x"), "status": {"disruptionsAllowed": 2}})
     server.put(BUDGETS, thing("db", namespace="y"))
-    assert reader.budgets("x") == (Budget(name="web", namespace="x", allowed=2),)
+    assert reader.budgets("x") == (
+        Budget(name="web", namespace="x", allowed=2, created=datetime(2026, 11, 1, tzinfo=UTC)),
+    )
 
 
 def test_a_right_that_is_missing_is_no_answer(server: StandIn, reader: Reader) -> None:

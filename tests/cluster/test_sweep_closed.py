@@ -53,8 +53,8 @@ def test_the_uninstall_reopens_every_node_and_keeps_other_taints(
 
 @pytest.mark.parametrize(
     ("owner", "jobs", "kept"),
-    [("api", {}, ["closed", "rotating"]), ("api", None, []), ("other", {}, [])],
-    ids=["a sync looks after them", "no spec.jobs", "no NodePool"],
+    [("api", None, ["closed", "rotating"]), ("api", {"enabled": False}, []), ("other", {}, [])],
+    ids=["a sync looks after them", "no wait for Jobs", "no NodePool"],
 )
 def test_the_start_reopens_the_nodes_that_no_sync_would_reopen(
     cluster: StandIn, connection: Connection, owner: str, jobs: Json | None, kept: list[str]

@@ -199,7 +199,7 @@ def test_all_problems_are_collected() -> None:
     [
         ("workloadChecks", "warn", "must be 'Enforce' or 'Warn', but is 'warn'. Write Warn."),
         ("workloadChecks", False, "must be 'Enforce' or 'Warn', but is false."),
-        ("onLastChance", "Wait", "must be 'Rotate' or 'Expire', but is 'Wait'."),
+        ("onLastChance", "Wait", "must be 'Auto', 'Rotate' or 'Expire', but is 'Wait'."),
         (
             "recoveryTimeout",
             "0s",

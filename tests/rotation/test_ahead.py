@@ -201,7 +201,8 @@ def test_a_node_takes_that_place_only_if_its_nodeclaim_passes_the_checks() -> No
 
 
 def test_no_harmful_drain_is_forced_before_the_node_is_due() -> None:
-    world = (AHEAD, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), exhausted("db"))
+    rules = policy(rotateAhead=True, safety={"onLastChance": "Rotate"})
+    world = (rules, pool(), *burst(7), *(pod("db", name) for name in "abcdefg"), exhausted("db"))
     assert sync("50h10m", *world).step is Step.IDLE
     assert starts(week(*world)).startswith("a 6 02:00")
 

@@ -14,6 +14,7 @@ from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused, Una
 from hooks.protocol.core import parse_node
 from hooks.rotation.selection.closing_checks import MAX_NODE_READS
 from hooks.rotation.state.closed_nodes import close_change
+from hooks.rotation.state.node_marks import NodeChange
 from tests.support import pulls, scene
 from tests.support.job_worlds import RECENTLY, TAINT, busy, close, closed_nodes, job_pod
 from tests.support.live import BUDGET, NODE, POD, Json
@@ -72,6 +73,11 @@ def with_spec(**spec: Any) -> Callable[[World], object]:
 # --- Which Pods count. ---
 
 
+def _make_long_running(pod: Json) -> object:
+    pod["spec"]["restartPolicy"] = "Always"
+    return pod["metadata"].update(ownerReferences=[])
+
+
 @pytest.mark.parametrize(
     ("change", "awaited"),
     [
@@ -79,13 +85,14 @@ def with_spec(**spec: Any) -> Callable[[World], object]:
         (lambda pod: pod["status"].update(phase="Pending", startTime=None), True),
         (lambda pod: pod["status"].update(phase="Succeeded"), False),
         (lambda pod: pod["metadata"].update(deletionTimestamp=NOW), False),
-        (lambda pod: pod["metadata"].update(ownerReferences=[]), False),
-        (lambda pod: pod["metadata"].update(ownerReferences=[], labels={"ci": "runner"}), True),
+        (lambda pod: pod["metadata"].update(ownerReferences=[]), True),
+        (_make_long_running, False),
+        (lambda pod: _make_long_running(pod) or pod["metadata"].update(labels={"ci": "runner"}), True),
         (lambda pod: pod.update(scene.daemon("n0"))
          or pod["metadata"].update(labels={"ci": "runner"}), False),
     ],
 )  # fmt: skip
-def test_only_unfinished_pods_of_jobs_and_selected_pods_are_awaited(
+def test_only_unfinished_pods_that_run_to_completion_and_selected_pods_are_awaited(
     change: Callable[[Json], object], *, awaited: bool
 ) -> None:
     world = busy(jobs={"podSelector": {"matchLabels": {"ci": "runner"}}})
@@ -238,7 +245,8 @@ def test_a_node_with_a_refused_image_does_not_keep_other_nodes_open() -> None:
 def test_closing_a_closed_node_does_not_restart_its_time() -> None:
     host = busy().nodes[0]
     close(host)
-    assert close_change(parse_node(host), datetime.fromisoformat(NOW)) is None
+    change = close_change(parse_node(host), datetime.fromisoformat(NOW))
+    assert change == NodeChange({names.DO_NOT_DISRUPT: "true", names.DO_NOT_DISRUPT_OWNED: "true"})
 
 
 def test_a_node_that_has_lost_its_label_is_still_reopened_by_a_freeze() -> None:
@@ -312,6 +320,19 @@ def _with_local_pod(world: World) -> None:
     world.pods[-1]["spec"]["nodeSelector"] = {names.HOSTNAME_LABEL: "n0"}
 
 
+def _with_pending_step(world: World) -> None:
+    step = job_pod("n0", name="step-2")
+    beside = {"matchLabels": {"pipeline": "build"}}
+    term = {"topologyKey": names.HOSTNAME_LABEL, "labelSelector": beside}
+    step["spec"]["affinity"] = {
+        "podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+    }
+    del step["spec"]["nodeName"]
+    step["status"] = {"phase": "Pending"}
+    world.pods[0]["metadata"]["labels"] = beside["matchLabels"]
+    world.pods.append(step)
+
+
 def _hosts_a_placeholder(world: World) -> None:
     world.pods.append(placeholder("other", "Running", on="n0"))
 
@@ -321,7 +342,7 @@ REOPENINGS: dict[str, Callable[[World], object]] = {
     "(Suspended)": with_spec(suspend=True),
     "(DryRun)": with_spec(dryRun=True),
     "(MalformedState)": scene.pool(verification_failed="?"),
-    "with spec.jobs": lambda world: world.policies[0]["spec"].pop("jobs"),
+    "that waits for Jobs": with_spec(jobs={"enabled": False}),
     "no valid RotationPolicy": with_spec(jobs={"closeBefore": "1d"}),
     "no valid": lambda world: world.policies.clear(),
     "being deleted": lambda world: world.pool["metadata"].update(deletionTimestamp=NOW),
@@ -338,6 +359,7 @@ REOPENINGS: dict[str, Callable[[World], object]] = {
         {names.DO_NOT_DISRUPT: names.TRUE}
     ),
     "default/cache can only run": _with_local_pod,
+    "Pod default/step-2 ties it": _with_pending_step,
 }
 
 
@@ -427,7 +449,7 @@ def test_a_closed_node_without_its_nodeclaim_is_reopened_without_an_event() -> N
     world.claims.clear()
     run = started(world)
     assert sync(run) == ["n0"]
-    run.cluster.policies["api"] = policy()
+    run.cluster.policies["api"] = policy(jobs={"enabled": False})
     run.cluster.touch(run.cluster.policies["api"])
     assert (sync(run), run.cluster.events) == ([], {})
 
@@ -463,6 +485,34 @@ def test_a_failed_read_neither_closes_nor_reopens_a_node(error: ClusterError) ->
     assert sync(run, 2, seconds=30) == ["n1"]
     run.cluster.fault = lambda _verb, _name: None
     assert sync(run) == ["n0", "n1"]
+
+
+def _protection(run: Run) -> list[str | None]:
+    marks = run.cluster.notes(run.cluster.objects[NODE]["node-n0"])
+    return [marks.get(names.DO_NOT_DISRUPT), marks.get(names.DO_NOT_DISRUPT_OWNED)]
+
+
+def test_a_closed_node_is_protected_from_consolidation_while_it_runs_a_job() -> None:
+    run = started(busy(), BEFORE_THE_WINDOW)
+    assert (sync(run, 3), _protection(run)) == (["n0"], ["true", "true"])
+    run.cluster.objects[POD]["default/job-n0"]["status"]["phase"] = "Succeeded"
+    assert (sync(run, 3, seconds=30), _protection(run)) == (["n0"], [None, None])
+
+
+def test_a_cached_result_does_not_lift_the_protection() -> None:
+    world = busy()
+    close(world.nodes[0])
+    world.pods[0]["status"]["phase"] = "Succeeded"
+    run = started(world, BEFORE_THE_WINDOW)
+    sync(run)
+    run.cluster.objects[POD]["default/job-n0"]["status"]["phase"] = "Running"
+    host = run.cluster.objects[NODE]["node-n0"]
+    host["metadata"]["annotations"] |= {
+        names.DO_NOT_DISRUPT: "true",
+        names.DO_NOT_DISRUPT_OWNED: "true",
+    }
+    run.cluster.touch(host)
+    assert (sync(run), _protection(run)) == (["n0"], ["true", "true"])
 
 
 def test_the_taint_is_removed_even_if_the_label_may_not_be() -> None:

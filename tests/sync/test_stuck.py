@@ -102,6 +102,7 @@ def test_a_drain_that_can_not_end_tells_which_pods_stay() -> None:
 
 
 PODS, BUDGETS, CLAIM = "list pods node-old", "list poddisruptionbudgets", "get nodeclaims old"
+OWNER = "get replicasets default/web"
 
 
 @pytest.mark.parametrize(
@@ -110,8 +111,8 @@ PODS, BUDGETS, CLAIM = "list pods node-old", "list poddisruptionbudgets", "get n
         ("karpenter-drains", []),
         ("drain-can-end-in-time", []),
         ("drain-can-not-end", [PODS, BUDGETS]),
-        ("stuck-behind-a-budget", [PODS, BUDGETS, CLAIM]),
-        ("stuck-behind-do-not-disrupt", [PODS, BUDGETS, CLAIM]),
+        ("stuck-behind-a-budget", [PODS, BUDGETS, OWNER, CLAIM]),
+        ("stuck-behind-do-not-disrupt", [PODS, BUDGETS, OWNER, CLAIM]),
         ("stuck-and-the-pods-are-not-read", [PODS, CLAIM]),
     ],
 )

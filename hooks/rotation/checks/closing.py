@@ -32,9 +32,11 @@ from hooks.rotation.model.nodes import Node, Taint
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import CachingReader, Reader
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.successor.node_fit import term_matches_pod
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
@@ -55,6 +57,9 @@ def pool_obstacle(situation: Situation) -> str:
     pool = situation.pool
     if pool.deleting:
         return "the NodePool is being deleted"
+    # The lane of a halt's trial passes the check of the halt, which still applies to all other nodes.
+    if halt_of(pool, situation.policy) is not None:
+        return f"no rotation can start in the NodePool ({Reason.HALTED})"
     blocker = start.pool_blocker(situation, _STOPPING_CHECKS)
     if blocker is not None:
         return f"no rotation can start in the NodePool ({blocker.reason})"

@@ -6,13 +6,13 @@ of blockers come from the conditions that Kubernetes keeps, so nothing has to wa
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks import names
 from hooks.rotation.checks.drain_blockers import do_not_disrupt_blocker
-from hooks.rotation.health.controllers import read_health, workloads_of_pods
+from hooks.rotation.health.controllers import Health, read_health, workloads_of_pods
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
@@ -45,11 +45,13 @@ def outlook_of_age(since: ParsedTime, doubt: str) -> Outlook:
     return Outlook(add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER, doubt)
 
 
-def outlook_of_shortage(pods: Iterable[Pod]) -> Outlook:
-    """Return the outlook of a degraded workload, going by the Pod that has been unready the longest."""
-    times = (pod.ready_since or pod.created for pod in pods if not pod.ready)
-    since = min((at for at in times if isinstance(at, datetime)), default=None)
-    return outlook_of_age(since, "the workload may recover")
+def outlook_of_shortage(healths: Sequence[Health]) -> Outlook:
+    """Return the outlook of degraded workloads, going by the Pod that failed last."""
+    times = (p.ready_since or p.created for each in healths for p in each.pods if not p.ready)
+    since = max((at for at in times if isinstance(at, datetime)), default=None)
+    # Nothing shows since when a Pod has been missing.
+    complete = all(len(each.pods) >= each.size for each in healths)
+    return outlook_of_age(since if complete else None, "the workload may recover")
 
 
 def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:

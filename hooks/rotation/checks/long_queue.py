@@ -46,10 +46,9 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     enforced = replace(policy, safety=replace(policy.safety, enforce=True))
     last_chance = candidate.is_on_last_chance((unknown,))
     hazard = blocking_hazard((unknown,), enforced, candidate.claim, now, last_chance=last_chance)
-    if hazard is None:
-        return None
+    blocker = hazard and polled(hazard.reason, now + POLL_DELAY, hazard.detail)
     allowed = forcible_from((unknown,), policy.safety, candidate.claim)
-    return replace(polled(hazard.reason, now + POLL_DELAY, hazard.detail), forcible_from=allowed)
+    return blocker and replace(blocker, forcible_from=allowed)
 
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:

@@ -150,6 +150,12 @@ def is_progressing(reader: Reader, move: Move, workload: Workload, recently: dat
     return bool(unready) and all(version_of(pod) in working for pod in unready)
 
 
+def is_stuck(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
+    """Return whether none of the workload's unready Pods was created after ``since``."""
+    pods = pods_after_move(reader, move, workload)
+    return not any(not pod.ready and _is_newer(pod, since) for pod in pods)
+
+
 def has_only_failed(reader: Reader, move: Move, workload: Workload) -> bool:
     """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
     pods = reader.pods_on(move.successor) if move.successor else ()

@@ -202,8 +202,8 @@ class Reason(StrEnum):
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
         advice="Make sure that the Pod finishes before the node expires. The node can be rotated once the"
-            " Pod has finished. If new Jobs keep starting on the node, set spec.jobs in the RotationPolicy,"
-            " which closes the node to new Pods ahead of its rotation.",
+            " Pod has finished. If the Jobs outlast the maintenance window, set jobs.closeBefore in the"
+            " RotationPolicy, which closes the node to new Pods ahead of its rotation.",
         event_advice="No action is needed if the Pod finishes before the node expires",
     )
     DISRUPTION_NOT_ALLOWED = Traits(

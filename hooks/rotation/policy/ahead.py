@@ -15,7 +15,7 @@ is gained. The NodePool's ``ahead-until`` annotation therefore records which nod
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -55,8 +55,8 @@ class Ahead:
     """The new value for the ``ahead-until`` annotation, or None if the annotation needs no change."""
     urgency: Mapping[str, datetime] = field(default_factory=dict)
     """The times that stand in for the expiries of some NodeClaims in the order of rotation."""
-    forced: Container[str] = ()
-    """The NodeClaims whose early rotation, if they have one, is their last chance."""
+    forced: Mapping[str, datetime] = field(default_factory=dict)
+    """When the last chance of each NodeClaim with a Pod that can never be evicted begins."""
 
     def is_due(self, name: str, now: datetime) -> bool:
         """Return whether the time for the NodeClaim's early rotation has come."""
@@ -89,14 +89,14 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
     now = backlog.now
     known = recorded if isinstance(recorded, datetime) else now
     if known <= now and not backlog.missed:
-        return Ahead(urgency=backlog.urgency)
+        return Ahead(urgency=backlog.urgency, forced=backlog.forced)
     earliest = _earliest_useful_starts(backlog)
     rescued = _rescued(backlog, earliest)
     savable = [each for each in backlog.at_stake if each.name in earliest]
     at_risk = rescued | {each.name for each in savable if each.expiry <= known}
     groups = list(_crowded_groups(backlog, savable, at_risk))
     if not groups:
-        return Ahead(urgency=backlog.urgency)
+        return Ahead(urgency=backlog.urgency, forced=backlog.forced)
     times = {
         each.name: at
         for group in reversed(groups)

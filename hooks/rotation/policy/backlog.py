@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
@@ -33,8 +34,8 @@ class Backlog:
     lanes: Sequence[FreeLane]
     urgency: Mapping[str, datetime] = field(default_factory=dict)
     """The time that stands in for the expiry of each node behind which nodes of the same workload wait."""
-    forced: Container[str] = ()
-    """The nodes with a Pod that can never be evicted. They start only on their last chance."""
+    forced: Mapping[str, datetime] = field(default_factory=dict)
+    """The last chance of each node with a Pod that can never be evicted. Such a node starts no earlier."""
     has_loads: bool = False
 
     @lazy
@@ -83,6 +84,11 @@ class Backlog:
             return self
         demands = {e.name: e for e in self.demands}
         forces = policy.safety.on_last_chance is not OnLastChance.EXPIRE
+        # A drain that waits frees its lane, so it takes its whole time only from nodes of the same workload.
+        uses = Counter(name for each in matter for name in each.workloads)
+        matter = [
+            replace(e, evictable=all(uses[name] == 1 for name in e.workloads)) for e in matter
+        ]
         skipped = [each for each in matter if each.blocked and policy.safety.enforce]
         forced = last_chances(policy, skipped, self.now, skipped[0].claim) if skipped else {}
         for load in matter:

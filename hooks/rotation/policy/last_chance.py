@@ -83,9 +83,9 @@ def last_chances(
 
 
 def _latest_start(policy: Policy, calendar: Calendar, queued: Queued, last: datetime) -> datetime:
-    """Return ``last``, or with Auto the earlier start that keeps a forced deletion inside the window."""
-    slow = queued.blocked and not queued.evictable
-    if not slow or policy.safety.on_last_chance is not OnLastChance.AUTO:
+    """Return ``last``, or the earlier start that keeps a forced deletion inside the node's last window."""
+    # Only a node that has waited for its last window has such a start.
+    if queued.evictable or queued.not_before == ALWAYS:
         return last
     opens, latest = calendar.last_window(last)
     window = calendar.period_at(latest)

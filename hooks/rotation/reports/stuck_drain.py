@@ -57,7 +57,7 @@ def report_drain_problems(
 def _report_stuck_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
-    reader, claim = rotation.reader.briefly(), rotation.claim
+    reader, claim = rotation.brief_reader, rotation.claim
     blockers = describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
@@ -79,7 +79,7 @@ def _report_endless_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event if the draining Node has Pods that can never be evicted."""
-    reader, claim = rotation.reader.briefly(), rotation.claim
+    reader, claim = rotation.brief_reader, rotation.claim
     # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
     # appeared after the drain began.
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()

@@ -23,6 +23,7 @@ from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SkipCounts
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
@@ -164,11 +165,15 @@ class Search(ABC):
         ``selected`` is the less urgent NodeClaim that is rotated otherwise, or None.
         """
         situation, policy, ahead = self._situation, self._situation.policy, self._situation.ahead
-        # The plan for rotateAhead also sees the slow drains of nodes that are not due yet.
+        # The plan for rotateAhead also sees the slow drains of nodes that are not due yet. It alone
+        # can force a node before its own last window.
         for claim, why in blocked:
-            planned = claim.name in ahead.forced and ahead.is_due(claim.name, situation.now)
-            refused = planned and why.reason.traits.harm is Harm.REFUSED
-            refused = refused and why.forcible_from <= situation.now
+            planned = max(ahead.forced.get(claim.name, NEVER), why.forcible_from) <= situation.now
+            # With Rotate, the queue below already brings the last chance of a due node forward.
+            early = policy.safety.on_last_chance is OnLastChance.AUTO or ahead.is_due(
+                claim.name, situation.now
+            )
+            refused = planned and early and why.reason.traits.harm is Harm.REFUSED
             # The plan may have read the Pods hours ago. If their PDB was repaired since, waiting can help.
             if refused and self.candidate(claim).has_held_pods():
                 return claim

@@ -144,6 +144,9 @@ def record_delete_decision(lane: Lane, started: datetime | None, now: datetime) 
     took.
     """
     changes: Changes = {names.ACTIVE_ROTATION_STATE: names.DRAINING}
+    if lane.waiting is not None:
+        # A release without this annotation has ended an earlier rotation, and has left the annotation.
+        changes[names.WAITING] = None
     # Callers also use this function to restore lost annotations, so times that are already recorded are
     # kept.
     if names.DRAINING_AT not in lane.leftovers:

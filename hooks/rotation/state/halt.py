@@ -12,7 +12,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Move, Revision, Workload
 
-_MAX_NAMES_LENGTH: Final = 150
+_MAX_NAMES_LENGTH: Final = 300
 """The length at which a list of workloads is cut, so that the rest of the message fits into an Event."""
 
 
@@ -70,9 +70,13 @@ def explain_halt(failures: Failures) -> str:
         else f" The next node expires at {format_timestamp(failures.deadline)}."
     )
     fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
+    end = (
+        "The halt ends when a new node stays Ready"
+        if failures.node_failed
+        else "noderotation then replaces the failed node, and the halt ends when the workloads run again"
+    )
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
         f"expired nodes and adds nodes. {fix} the node class or the NodePool's spec.template. "
-        "noderotation then replaces the failed node, and the halt ends when the workloads run again. "
-        "To end the halt now, run"
+        f"{end}. To end the halt now, run"
     )

@@ -47,10 +47,14 @@ def startup_allowance(move: Move, workload: Workload) -> timedelta:
     return timedelta(seconds=2 * min(max(seconds, 0), MAX_STARTUP.seconds))
 
 
+def time_to_recover(move: Move, safety: Safety, *workloads: Workload) -> timedelta:
+    """Return how long the slowest of the workloads may take to recover from the rotation."""
+    return max((safety.recovery_timeout, *(startup_allowance(move, each) for each in workloads)))
+
+
 def recovery_deadline(move: Move, safety: Safety, awaited: Iterable[Workload]) -> datetime:
     """Return by when the ``awaited`` workloads of a finished rotation must have recovered."""
-    allowed = max((safety.recovery_timeout, *(startup_allowance(move, each) for each in awaited)))
-    return add_clamped(move.completed or move.started, allowed)
+    return add_clamped(move.completed or move.started, time_to_recover(move, safety, *awaited))
 
 
 def protecting_claims(pool: Pool) -> Iterator[str]:

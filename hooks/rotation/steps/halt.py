@@ -64,12 +64,16 @@ def first_deadline(view: View) -> datetime | None:
 def _choose_trial(view: View, failures: Failures) -> str:
     """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
     move = failures.move
-    if any(lane.anchor == failures.trial for lane in view.pool.active_lanes):
+    if any(
+        lane.anchor == failures.trial and lane.delete_decided for lane in view.pool.active_lanes
+    ):
         return failures.trial
     drifted = {c.node_name: c for c in new_claims(view.obs.claims, move) if c.drifted}
     pods = (p for each in move.workloads if drifted for p in moved_pods(view.reader, move, each))
     hosts = (drifted[p.node_name] for p in pods if not p.ready and p.node_name in drifted)
-    return next((c.name for c in hosts if not c.deleting and _is_outdated(view, move, c)), "")
+    current_first = sorted(hosts, key=lambda claim: claim.name != failures.trial)
+    usable = (c.name for c in current_first if not c.deleting and _is_outdated(view, move, c))
+    return next(usable, "")
 
 
 def _is_outdated(view: View, move: Move, claim: Claim) -> bool:

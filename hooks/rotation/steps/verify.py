@@ -16,12 +16,13 @@ from hooks import names
 from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import View
-from hooks.rotation.health.controllers import read_pods
+from hooks.rotation.health.controllers import belongs_to, read_pods
 from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
 from hooks.rotation.health.recovery import (
     has_relapsed,
     has_scaled_down,
     is_progressing,
+    is_stuck,
     missing_pods,
     pods_after_move,
     quote_cause,
@@ -50,6 +51,7 @@ from hooks.rotation.state.records import (
     blocks_lane,
     recovery_deadline,
     startup_allowance,
+    time_to_recover,
     to_annotation,
 )
 from hooks.rotation.state.workloads import workloads_of
@@ -69,6 +71,8 @@ class Setback:
     """Whether this rotation alone is evidence against the new nodes."""
     broken: tuple[Broken, ...] = ()
     """The workloads that have not recovered. It is empty if the successor has turned NotReady."""
+    on_new_nodes: bool = True
+    """Whether a Pod fails on a new node, proven or not, or has no node at all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +105,8 @@ def review_rotations(view: View, decision: Decision) -> Review:
     lanes = [(lane, lane.verifying) for lane in view.pool.lanes if lane.verifying is not None]
     for lane, move in lanes:
         review += _Verification(view, policy, lane, move).review()
+    for lane in view.pool.active_lanes:
+        review += _review_long_drain(view, policy, lane)
     if decision.step is Step.COMPLETED and not lanes:
         review = _verify_at_once(view, policy)
     watched = view.pool.last_verified
@@ -109,10 +115,37 @@ def review_rotations(view: View, decision: Decision) -> Review:
     forget = Upkeep({names.LAST_VERIFIED: None})
     if view.now >= _deadline(watched, policy) or not _has_more_to_rotate(view):
         return Review(forget) + review
-    reported = any(move.claim == watched.claim for _, move in lanes)
+    reported = any(move.claim == watched.claim and move.tests_revision for _, move in lanes)
     if _leads_to_a_drain(view, decision) and not reported and _successor_has_failed(view, watched):
         return review + Review(forget, (Setback(watched, blames_nodes=True),))
     return review
+
+
+def _review_long_drain(view: View, policy: Policy, lane: Lane) -> Review:
+    """Report the workloads that a drain has broken, without waiting for the drain's last Pod."""
+    move = lane.moving
+    # Once a drain has released its workloads, they have recovered, and other rotations may move them.
+    if move is None or not lane.delete_decided or lane.reserved != lane.workloads:
+        return Review()
+    claim = view.claim_named(lane.anchor)
+    since = None if claim is None else claim.deleting_since
+    if claim is None or since is None or view.now - since < policy.safety.recovery_timeout:
+        return Review()
+    reader, move = view.reader, replace(move, completed=since)
+    with suppress(ReadError):
+        leaving = [pod for pod in reader.pods_on(claim.node_name) if pod.deleting]
+        stuck = [
+            each
+            for each in move.workloads
+            if not any(belongs_to(pod, each) for pod in leaving)
+            and missing_pods(reader, each, move.started)
+            and is_stuck(reader, move, each, view.now - time_to_recover(move, policy.safety, each))
+        ]
+        if stuck and (setback := _Verification(view, policy, lane, move).setback(stuck)):
+            rest = tuple(e for e in move.workloads if e not in setback.move.workloads)
+            record = to_annotation(replace(move, workloads=rest, completed=None)) if rest else None
+            return Review(Upkeep({lane_key(lane.number, names.MOVING): record}), (setback,))
+    return Review()
 
 
 def _verify_at_once(view: View, policy: Policy) -> Review:
@@ -264,6 +297,16 @@ class _Verification:
 
     def _judge(self, lagging: list[Workload]) -> Review:
         """End a verification that has timed out, and report the workloads that are broken."""
+        setback = self.setback(lagging)
+        if setback is None:
+            return self._soak()
+        # With `workloadChecks: Warn` no halt follows, so the lane of a Recreate stays taken instead.
+        if setback.on_new_nodes and not self._move.surge and not self._policy.safety.enforce:
+            return self._wait_for(setback.move.workloads[0]) + Review(setbacks=(setback,))
+        return self._end_with(setback)
+
+    def setback(self, lagging: list[Workload]) -> Setback | None:
+        """Return what is broken among workloads whose time to recover has run out, or None if nothing is."""
         view, reader, move = self._view, self._view.reader, self._with_successor()
         recently = view.now - self._policy.safety.recovery_timeout / 2
         broken = [
@@ -273,18 +316,15 @@ class _Verification:
             and not is_progressing(reader, move, each, recently)
         ]
         if not broken:
-            return self._soak()
+            return None
         on_new_node = any(fails_on_new_node(reader, view.obs.claims, move, e) for e in broken)
         no_node = any(got_no_node(reader, move, each) for each in broken)
-        setback = Setback(
+        return Setback(
             replace(move, workloads=tuple(broken), startups=(), waiting=False),
             blames_nodes=no_node or (on_new_node and move.tests_revision),
             broken=tuple(self._describe(each) for each in broken),
+            on_new_nodes=on_new_node or no_node,
         )
-        # With `workloadChecks: Warn` no halt follows, so the lane of a Recreate stays taken instead.
-        if not move.surge and not self._policy.safety.enforce and (on_new_node or no_node):
-            return self._wait_for(broken[0]) + Review(setbacks=(setback,))
-        return self._end_with(setback)
 
     def _describe(self, workload: Workload) -> Broken:
         reader, move = self._view.reader, self._move

@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.context import Rotation
 from hooks.rotation.health.recovery import missing_pods
@@ -45,50 +46,57 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
     if now < earliest:
         return Upkeep(resync_after=delay_until_next_sync(now, earliest))
     # If the Pods cannot be read, the rotation stays as it is.
+    upkeep = Upkeep()
     with suppress(ReadError):
-        if lane.waiting is None:
-            return _begin_waiting(rotation, rotation.reader.briefly(), governed.policy, since)
-        if lane.moving is not None and lane.moving.canary:
-            return _end_canary(rotation, rotation.reader.briefly(), lane.moving)
-    return Upkeep()
+        if lane.reserved == lane.workloads:
+            upkeep += _release_workloads(rotation, governed.policy, since)
+        if lane.is_waiting and lane.moving is not None and lane.moving.canary:
+            upkeep += _end_canary(rotation, governed.situation, lane.moving)
+    return upkeep
 
 
-def _begin_waiting(rotation: Rotation, reader: Reader, policy: Policy, since: datetime) -> Upkeep:
-    claim, now = rotation.claim, rotation.now
-    pods = [
-        pod
-        for pod in pods_to_drain(reader.pods_on(claim.node_name))
-        if is_disrupted(pod) or pod.deleting
-    ]
-    # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
-    settled = not any(pod.deleting for pod in pods) and _have_recovered(
-        reader, rotation.lane.moving
-    )
-    if not pods or not (settled or now - since >= policy.safety.recovery_timeout):
+def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> Upkeep:
+    """Mark a drain that only waits, and release the workloads that have left its node and recovered."""
+    claim, lane, now, reader = rotation.claim, rotation.lane, rotation.now, rotation.brief_reader
+    remaining = pods_to_drain(reader.pods_on(claim.node_name))
+    pods = [pod for pod in remaining if is_disrupted(pod) or pod.deleting]
+    if not pods:
         return Upkeep()
+    recovered = _have_recovered(reader, lane.moving)
+    # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
+    settled = recovered and not any(pod.deleting for pod in pods)
+    reserved = workloads_on(reader, claim.node_name) if recovered else lane.workloads
+    if reserved == lane.waiting or not (settled or now - since >= policy.safety.recovery_timeout):
+        return Upkeep()
+    # The request can be a repeat from long ago.
+    if (current := reader.claim(claim.name)) is None or current.uid != claim.uid:
+        return Upkeep()
+    effect = (
+        "This rotation tests a new image or template, so other nodes still wait for it"
+        if lane.moving is not None and lane.moving.canary
+        else "noderotation continues with nodes that share no workload with those Pods"
+    )
     note = (
-        f"The drain of Node {claim.node_name} is waiting for its remaining Pods, so noderotation"
-        " continues with nodes that share no workload with those Pods."
+        f"The drain of Node {claim.node_name} is waiting for its remaining Pods. {effect}."
         f" {describe_blockers(reader, claim.node_name, now)}."
     )
     event = attempt_event(rotation.pool, claim, names.ROTATION_WAITING, note, now)
-    reserved = ",".join(sorted(workloads_on(reader, claim.node_name)))
-    return Upkeep({names.WAITING: reserved}, events=(event,))
+    return Upkeep({names.WAITING: ",".join(sorted(reserved))}, events=(event,))
 
 
-def _end_canary(rotation: Rotation, reader: Reader, move: Move) -> Upkeep:
+def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
     """Let a canary whose drain waits stop blocking the NodePool, if it has broken nothing so far.
 
     That happens once its revision is proven, or when a node would otherwise expire. In the second case,
     the next rotation is a canary again.
     """
-    view, now = rotation.view, rotation.now
-    if view.governed is None or not _have_recovered(reader, move):
+    reader, now = rotation.brief_reader, rotation.now
+    if not _have_recovered(reader, move):
         return Upkeep()
-    soak = view.governed.policy.safety.canary_soak
-    proof = proven_at(reader, view.obs.claims, move.new, soak, now)
+    soak = situation.policy.safety.canary_soak
+    proof = proven_at(reader, situation.obs.claims, move.new, soak, now)
     proven = proof is not None and proof <= now
-    if not proven and not is_pressed_for_time(view.governed.situation):
+    if not proven and not is_pressed_for_time(situation):
         return Upkeep()
     ended = replace(move, canary=False, proven=None if proven else False)
     return Upkeep({names.MOVING: to_annotation(ended)})

@@ -98,10 +98,10 @@ def test_a_protection_is_lasting_only_if_karpenter_would_cut_it_short(
     assert allowed(pod("db-0", do_not_disrupt=protection, started=started)) == expected
 
 
-def test_a_degraded_workload_is_lasting_a_week_after_its_first_pod_failed() -> None:
+def test_a_degraded_workload_is_lasting_a_week_after_its_last_pod_failed() -> None:
     down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - n * DAY) for n in (1, 2))
-    assert allowed(pod("db-0"), *down, wanted=3) == NOW + 5 * DAY
-    assert allowed(pod("db-0"), wanted=3) == IMMINENT
+    assert allowed(pod("db-0"), *down, wanted=3) == NOW + 6 * DAY
+    assert allowed(pod("db-0"), pod("db-1", "other", ready=False), wanted=3) == IMMINENT
 
 
 def test_all_blockers_must_be_lasting() -> None:

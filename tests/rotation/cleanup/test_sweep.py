@@ -142,6 +142,8 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "last-verified",
             "verification-failed",
             "drift-probe",
+            "unrecovered",
+            "waiting",
             "registered-since",
             "ahead-until",
         )

@@ -34,7 +34,7 @@ def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
     workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(250))
     move = Move("old", NOW, workloads, Revision("ami-good"))
     note = halted_event(POOL, Failures(1, NOW, move, deadline=NOW), NOW).note
-    assert "Deployment shop/service-004 and 245 more. The new image" in note
+    assert "Deployment shop/service-010 and 239 more. The new image" in note
     assert "The new image is unknown, and the last good image is ami-good." in note
     assert note.endswith("run `noderotation resume api`.")
     assert len(note) <= MAX_NOTE_BYTES
