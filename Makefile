@@ -103,7 +103,7 @@ bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in 
 bench-lanes: $(VENV)/.wheel ## compare six parallel rotations with one rotation at a time, on a real control plane
 	$(RUN) pytest benchmarks/test_lanes.py -s $(ARGS)
 
-bench-jobs: $(VENV)/.wheel ## count the Jobs that a rotation kills with and without spec.jobs, on a real control plane
+bench-jobs: $(VENV)/.wheel ## count the Jobs that a rotation kills with and without the wait for Jobs, on a real control plane
 	$(RUN) pytest benchmarks/test_jobs.py -s $(ARGS)
 
 bench-metacontroller: $(VENV)/.wheel ## measure the memory of the real Metacontroller with 2,000 and 20,000 Pods (set METACONTROLLER)

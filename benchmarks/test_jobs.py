@@ -1,4 +1,4 @@
-"""Counts the Jobs that the rotation of a NodePool kills, with and without ``spec.jobs``.
+"""Counts the Jobs that the rotation of a NodePool kills, with and without the wait for Jobs.
 
 Two NodePools with the same steady stream of Jobs are rotated, one after the other, on one real control plane.
 """
@@ -58,7 +58,7 @@ def test_no_job_that_is_shorter_than_close_before_is_killed() -> None:
             HookServer(plane, installation) as others,
         ):
             outcomes = []
-            for name, spec in (("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}), ("kills", {})):
+            for name, spec in (("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}), ("kills", {"jobs": {"enabled": False}})):
                 with installation.hooks(pools=name):
                     stage = RealStage(name, plane, history, others, crowded=True)
                     outcomes.append(rotate(stage, **spec))

@@ -46,7 +46,7 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     enforced = replace(policy, safety=replace(policy.safety, enforce=True))
     last_chance = candidate.is_on_last_chance((unknown,))
     hazard = blocking_hazard((unknown,), enforced, candidate.claim, now, last_chance=last_chance)
-    blocker = hazard and polled(hazard.reason, now + POLL_DELAY, hazard.detail)
+    blocker = None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
     allowed = forcible_from((unknown,), policy.safety, candidate.claim)
     return blocker and replace(blocker, forcible_from=allowed)
 
