@@ -11,7 +11,7 @@ from math import inf
 
 from simulator.verdict.case import CORDON, Case, OperatorMark
 from simulator.verdict.history import Change
-from simulator.verdict.policies import is_recreated, parallelism
+from simulator.verdict.policies import cooldown, is_recreated, parallelism
 from simulator.verdict.queries import (
     POOL_LABEL,
     World,
@@ -27,8 +27,10 @@ from simulator.verdict.queries import (
     other_remains,
     placeholders,
     verified_claims,
+    waiting_drains,
 )
 from simulator.verdict.rotations import in_flight
+from simulator.verdict.times import SLACK
 
 PLACEHOLDER_LEAVES_WITHIN = 5.0
 """Seconds from a candidate's delete to its placeholder's: far below the 15 s a budget blocks."""
@@ -67,22 +69,30 @@ def cordoned_first(case: Case) -> list[str]:
 
 
 def one_at_a_time(case: Case) -> list[str]:
-    """Check that lanes and candidates pair one to one, and that the policy allows that many lanes."""
+    """Check that lanes and candidates pair one to one, and that the policy allows that many lanes.
+
+    A drain that only waits does not count, once it has lasted for ``cooldownAfter``.
+    """
     found: list[str] = []
+    deleted: dict[str, float] = {}
     for moment in case.moments():
         if case.is_pool(moment):
             before, after = anchors(moment.before), anchors(moment.change.object)
             named = sorted(after.values())
+            latest = moment.change.at - (cooldown(moment.world, case.pool) - SLACK).total_seconds()
+            waiting = waiting_drains(moment.change.object)
+            working = len(named) - sum(deleted.get(claim, inf) <= latest for claim in waiting)
             for lane, claim in sorted(after.items() - before.items()):
                 if lane in before:
                     found.append(
                         f"the active-rotation annotation changed from {before[lane]} straight to {claim}"
                     )
-                if named.count(claim) > 1 or len(named) > parallelism(moment.world, case.pool):
+                if named.count(claim) > 1 or working > parallelism(moment.world, case.pool):
                     found.append(
                         f"{', '.join(named)} are recorded as being rotated at the same time"
                     )
         if case.is_delete(moment):
+            deleted[moment.change.name] = moment.change.at
             claims = of_pool(moment.world, "NodeClaim", case.pool)
             leaving = sorted(c["metadata"]["name"] for c in claims if is_leaving(c))
             if len(leaving) > 1 and not candidates(moment.world, case.pool).issuperset(leaving):

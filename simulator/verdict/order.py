@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
+from simulator.verdict.capacity import FINISHED
 from simulator.verdict.case import Case
 from simulator.verdict.deadlines import deadline_of
 from simulator.verdict.history import Moment, Object
@@ -15,6 +16,7 @@ from simulator.verdict.policies import cooldown, parallelism, specs_over
 from simulator.verdict.queries import (
     STATE,
     SURGE_FOR,
+    VERIFICATION_FAILED,
     World,
     annotation,
     has_condition,
@@ -23,6 +25,8 @@ from simulator.verdict.queries import (
     is_ready,
     node_of,
     of_pool,
+    record_in,
+    verifications,
 )
 from simulator.verdict.rotations import Rotation, successions
 from simulator.verdict.times import SLACK
@@ -52,8 +56,9 @@ def earliest_first(case: Case) -> list[str]:
     """Check that each rotation takes the eligible NodeClaim with the earliest deadline.
 
     A NodeClaim may be skipped if it has no Node, is not Ready, is being deleted, has the state of another
-    rotation, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It may also be
-    skipped while it waits for a workload, or in favour of a drifted NodeClaim if it has not drifted itself.
+    rotation, runs a Job, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It
+    may also be skipped while it waits for a workload, for the trial of a halt, or in favour of a drifted
+    NodeClaim if it has not drifted itself.
     """
     found: list[str] = []
     begun = {one.anchored.revision: one for one in case.rotations}
@@ -61,22 +66,37 @@ def earliest_first(case: Case) -> list[str]:
     holds: list[tuple[Rotation, set[str]]] = []
     for moment in case.moments():
         change, world = moment.change, moment.world
-        if change.kind in {"Node", "NodeClaim"}:
+        is_job = change.kind == "Pod" and _runs_to_completion(change.object)
+        if change.kind in {"Node", "NodeClaim"} or is_job:
             fit_since = {name: fit_since.get(name, change.at) for name in _fit(world, case.pool)}
         rotation = begun.get(change.revision)
         if rotation is not None:
             settled = [name for name, since in fit_since.items() if change.at - since >= SETTLED]
-            found += _passed_over(case, world, rotation.claim, settled, _held(case, moment, holds))
+            halt = record_in(annotation(change.object, VERIFICATION_FAILED))
+            if halt.get("trial") != rotation.claim:
+                held = _held(case, moment, rotation.lane, holds)
+                found += _passed_over(case, world, rotation.claim, settled, held)
             holds.append((rotation, workloads_on(world, rotation.node) | {rotation.claim}))
     return found
 
 
-def _held(case: Case, moment: Moment, holds: list[tuple[Rotation, set[str]]]) -> set[str]:
+def _held(
+    case: Case, moment: Moment, lane: int, holds: list[tuple[Rotation, set[str]]]
+) -> set[str]:
     """Return the NodeClaims and workloads of other lanes' rotations that are in progress or cooling down."""
     if parallelism(moment.world, case.pool) == 1:
-        return set()
+        holds = [(one, held) for one, held in holds if one.lane != lane]
+    slow = {
+        claim
+        for claim, record in verifications(moment.change.object).items()
+        if record.get("waiting")
+    }
     since = moment.change.at - (cooldown(moment.world, case.pool) + SLACK).total_seconds()
-    lasting = (held for one, held in holds if one.cleared is None or one.cleared.at >= since)
+    lasting = (
+        held
+        for one, held in holds
+        if one.cleared is None or one.cleared.at >= since or one.claim in slow
+    )
     return set().union(*lasting)
 
 
@@ -109,11 +129,26 @@ def _pauses(case: Case) -> Iterator[tuple[int, timedelta]]:
 
 def _fit(world: World, pool: str) -> Iterator[str]:
     """Return the NodeClaims that could be rotated next."""
+    busy = _nodes_with_awaited_jobs(world, pool)
     for claim in of_pool(world, "NodeClaim", pool):
-        node = world["Node"].get(("", node_of(claim)))
+        node = None if node_of(claim) in busy else world["Node"].get(("", node_of(claim)))
         if node is not None and not is_leaving(claim) and _may_go(claim, node):
             name: str = claim["metadata"]["name"]
             yield name
+
+
+def _nodes_with_awaited_jobs(world: World, pool: str) -> set[str | None]:
+    if all(spec.get("jobs", {}).get("enabled") is False for spec in specs_over(world, pool)):
+        return set()
+    return {
+        pod["spec"].get("nodeName")
+        for pod in filter(_runs_to_completion, world["Pod"].values())
+        if pod.get("status", {}).get("phase") not in FINISHED
+    }
+
+
+def _runs_to_completion(pod: Object) -> bool:
+    return pod.get("spec", {}).get("restartPolicy") in {"Never", "OnFailure"}
 
 
 def _may_go(claim: Object, node: Object) -> bool:

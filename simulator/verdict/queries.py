@@ -27,6 +27,10 @@ SURGE_CLAIM = f"{PREFIX}surge-claim"
 VERIFYING = f"{PREFIX}verifying"
 LAST_VERIFIED = f"{PREFIX}last-verified"
 VERIFICATION_FAILED = f"{PREFIX}verification-failed"
+UNRECOVERED = f"{PREFIX}unrecovered"
+WAITING = f"{PREFIX}waiting"
+CLOSED = f"{PREFIX}closed"
+_OF_A_CLOSED_NODE = frozenset({CLOSED, f"{PREFIX}closed-at", DO_NOT_DISRUPT_OWNED})
 STAYS_ON_THE_POOL = frozenset(
     {
         f"{PREFIX}last-rotation-at",
@@ -39,6 +43,7 @@ STAYS_ON_THE_POOL = frozenset(
         VERIFYING,
         LAST_VERIFIED,
         VERIFICATION_FAILED,
+        UNRECOVERED,
         f"{PREFIX}drift-probe",
         f"{PREFIX}registered-since",
         f"{PREFIX}ahead-until",
@@ -84,6 +89,12 @@ def anchors(pool: Object | None) -> dict[int, str]:
 def candidates(world: World, pool: str) -> set[str]:
     """Return the names of the NodeClaims that the NodePool is rotating."""
     return set(anchors(world["NodePool"].get(("", pool))).values())
+
+
+def waiting_drains(pool: Object | None) -> set[str]:
+    """Return the NodeClaims whose drains the NodePool records as only waiting for blocked Pods."""
+    lanes = {lane for lane, key, _ in _in_lanes(pool) if key == WAITING}
+    return {claim for lane, claim in anchors(pool).items() if lane in lanes}
 
 
 def has_condition(thing: Object, kind: str) -> bool:
@@ -214,6 +225,7 @@ def marks(
     """Return the marks of rotations in progress on the NodePool and its Nodes.
 
     The result leaves out the marks that users set, and those of the rotations of the NodeClaims ``others``.
+    It also leaves out the marks that close a Node, because a Node is closed before its rotation begins.
     """
     marked = world["NodePool"].get(("", pool))
     found = [
@@ -228,8 +240,9 @@ def marks(
         name = node["metadata"]["name"]
         # A successor stays protected while its rotation is verified, and during the cooldown.
         if verifications(marked).get(whose or "", {}).get("successor") != name:
-            found += [f"{mark} on Node {name}" for mark in _marks_of(node)]
-            if annotation(node, DO_NOT_DISRUPT):
+            closing = _OF_A_CLOSED_NODE if label(node, CLOSED) else ()
+            found += [f"{mark} on Node {name}" for mark in _marks_of(node) if mark not in closing]
+            if annotation(node, DO_NOT_DISRUPT) and (not closing or is_forbidden(node)):
                 found.append(f"do-not-disrupt on Node {name}")
         if node.get("spec", {}).get("unschedulable") and not is_leaving(node):
             found.append(f"cordon on Node {name}")
@@ -237,12 +250,14 @@ def marks(
 
 
 def other_remains(world: World, pool: str) -> list[str]:
-    """Return the rotation annotations that are left on the NodeClaims, and the remaining placeholder Pods."""
+    """Return the rotation annotations left on the NodeClaims, the closed Nodes and the placeholder Pods."""
     found = [
         f"{mark} on NodeClaim {claim['metadata']['name']}"
         for claim in of_pool(world, "NodeClaim", pool)
         for mark in _marks_of(claim)
     ]
+    closed = (node for node in of_pool(world, "Node", pool) if label(node, CLOSED))
+    found += [f"{CLOSED} on Node {node['metadata']['name']}" for node in closed]
     own = (f"noderotation-surge-{pool}-", f"{PRE_PULL}{pool}-")
     return found + [f"Pod {name}" for _, name in world["Pod"] if name.startswith(own)]
 

@@ -127,6 +127,7 @@ class _Container(TypedDict, total=False):
 
 class _PodSpec(TypedDict, total=False):
     nodeName: str
+    restartPolicy: str
     containers: list[_Container]
 
 
@@ -248,6 +249,7 @@ class _PolicySpec(TypedDict, total=False):
     nodePoolSelector: _Selector
     maintenanceWindows: list[_Window]
     surge: _Surge
+    jobs: dict[str, object]
 
 
 class _Policy(_Object):

@@ -155,8 +155,13 @@ def _remains(case: Case, moment: Moment, after: _Aftermath) -> Iterator[tuple[fl
     record = verifications(pool).get(claim)
     if record is not None:
         surged = bool(after.host)
+        startup = max((seconds for _, seconds in record.get("startups", ())), default=0)
         # Without a successor, `workloadChecks: Warn` waits for the workloads however long they take.
-        limit = timeout if surged or all(map(is_enforced, specs)) else inf
+        limit = (
+            max(timeout, after.completed + 2 * startup)
+            if surged or all(map(is_enforced, specs))
+            else inf
+        )
         countable = all(each.kind in {*REPLICATED, "Job"} for each in after.drain.ready_before)
         recovered = min(after.healthy_since if countable else inf, limit)
         soak = longest("safety.canarySoak") if record.get("canary") else 0.0

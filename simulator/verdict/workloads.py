@@ -22,7 +22,9 @@ from simulator.verdict.queries import (
     is_leaving,
     label,
     node_of,
+    waiting_drains,
 )
+from simulator.verdict.recovery import REPLICATED, Recoveries
 from simulator.verdict.times import SLACK
 
 
@@ -51,6 +53,7 @@ def _workloads_of(world: World, pod: Object) -> list[str]:
 @dataclass(slots=True)
 class _Drain:
     pool: str
+    node: str
     workloads: set[str]
     gone: float = inf
 
@@ -58,12 +61,19 @@ class _Drain:
 def one_rotation_per_workload(case: Case) -> list[str]:
     """Check that no node is deleted while another node with Pods of the same workload drains or cools down.
 
-    The other node can belong to any NodePool.
+    The other node can belong to any NodePool. A drain that only waits releases the workloads that have left
+    its node, once they have recovered.
     """
     found: list[str] = []
     drains: dict[str, _Drain] = {}
+    recoveries = Recoveries(case)
     for moment in case.moments():
+        recoveries.see(moment)
         change, world = moment.change, moment.world
+        if change.kind == "NodePool":
+            for name in waiting_drains(change.object) & drains.keys():
+                if drains[name].gone == inf and _has_recovered(recoveries, world, name):
+                    drains[name].workloads &= workloads_on(world, drains[name].node)
         if _begins_a_drain(moment):
             pool = label(change.object, POOL_LABEL) or ""
             own = workloads_on(world, node_of(change.object))
@@ -75,10 +85,15 @@ def one_rotation_per_workload(case: Case) -> list[str]:
                 and own & other.workloads
                 and change.at - other.gone < (cooldown(world, other.pool) - SLACK).total_seconds()
             ]
-            drains[change.name] = _Drain(pool, own)
+            drains[change.name] = _Drain(pool, node_of(change.object), own)
         if change.kind == "NodeClaim" and change.type == "DELETED" and change.name in drains:
             drains[change.name].gone = change.at
     return found
+
+
+def _has_recovered(recoveries: Recoveries, world: World, claim: str) -> bool:
+    drain = recoveries.drains.get(claim)
+    return not (drain and any(w.kind in REPLICATED for w in recoveries.lagging(world, drain)))
 
 
 def _begins_a_drain(moment: Moment) -> bool:

@@ -8,12 +8,22 @@ from simulator.demo.progress import Progress
 from simulator.verdict.case import Case, Check
 from simulator.verdict.lifecycle import (
     marks_go_with_the_anchor,
+    nothing_left,
     one_at_a_time,
     one_new_node_each,
     successor_first,
 )
 from simulator.verdict.order import cooldown_kept, earliest_first
-from simulator.verdict.queries import ANCHOR, MODE, lane_key
+from simulator.verdict.queries import (
+    ANCHOR,
+    CLOSED,
+    DO_NOT_DISRUPT,
+    DO_NOT_DISRUPT_OWNED,
+    MODE,
+    POOL_LABEL,
+    VERIFICATION_FAILED,
+    lane_key,
+)
 from simulator.verdict.rotations import most_at_once, rotations
 from simulator.verdict.windows import inside_the_windows
 from simulator.verdict.workloads import one_rotation_per_workload, replacement_first
@@ -26,6 +36,7 @@ from tests.simulator.verdict.histories import (
     condition,
     machine,
 )
+from tests.simulator.verdict.safety_histories import Story
 
 
 class Lanes(HistoryBuilder):
@@ -193,6 +204,67 @@ def test_a_drifted_node_may_go_before_an_older_one(*, wanted: bool) -> None:
     pool.put("NodeClaim", "a", status=condition("Drifted"))
     pool.lane(1, "a")
     assert (pool.said(earliest_first) == []) is wanted
+
+
+@pytest.mark.parametrize(("trial", "breaches"), [("a", 0), ("b", 1)])
+def test_the_trial_of_a_halt_may_go_before_an_older_node(trial: str, breaches: int) -> None:
+    pool = Lanes()
+    older_one(pool)
+    pool.lane(1, f'{{"trial":"{trial}"}}', VERIFICATION_FAILED)
+    pool.lane(1, "a")
+    assert len(pool.said(earliest_first)) == breaches
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+def test_a_node_that_waits_for_a_job_may_be_overtaken(*, enabled: bool) -> None:
+    pool = Lanes(jobs={"enabled": enabled})
+    older_one(pool)
+    pool.put("Pod", "job", spec={"nodeName": "older", "restartPolicy": "Never"})
+    pool.lane(1, "a")
+    assert (pool.said(earliest_first) == []) is enabled
+
+
+def test_a_closed_node_may_outlast_another_rotation_but_not_the_last_one() -> None:
+    pool = Lanes()
+    protection = dict.fromkeys((DO_NOT_DISRUPT, DO_NOT_DISRUPT_OWNED), "true")
+    labels = {POOL_LABEL: POOL, CLOSED: "true"}
+    pool.put("Node", "b", metadata={"labels": labels, "annotations": protection})
+    pool.drain(1, "a")
+    pool.end(1, "a")
+    assert pool.said(marks_go_with_the_anchor) == []
+    assert pool.said(nothing_left) == [f"at the end: {CLOSED} on Node b"]
+
+
+@pytest.mark.parametrize(
+    ("seconds", "app", "recovered", "breaches"),
+    [
+        (120, "web", True, (0, 0)),
+        (60, "web", True, (1, 0)),
+        (120, "db", True, (0, 1)),
+        (120, "web", False, (0, 1)),
+    ],
+)
+def test_a_waiting_drain_gives_up_its_lane_and_its_recovered_workloads(
+    seconds: int, app: str, breaches: tuple[int, int], *, recovered: bool
+) -> None:
+    story = Story()
+    story.single("db", "a")
+    story.scale("web", 2)
+    story.pod("web-1", "a")
+    story.node("b")
+    story.pod(f"{app}-3", "b")
+    story.node("new")
+    story.begin_drain("a", "new")
+    story.gone("Pod", "web-1")
+    story.pod("web-2", "new", ready=recovered)
+    story.wait(seconds)
+    story.annotate("NodePool", POOL, waiting="hash")
+    recorded = story.objects["NodePool", POOL]["metadata"]["annotations"]
+    story.put("NodePool", POOL, metadata={"annotations": recorded | {lane_key(2, ANCHOR): "b"}})
+    story.annotate("NodeClaim", "b", state="draining")
+    story.leave("NodeClaim", "b")
+    case = story.case()
+    assert (len(one_at_a_time(case)), len(one_rotation_per_workload(case))) == breaches
 
 
 def test_the_demo_shows_and_tells_each_lane() -> None:

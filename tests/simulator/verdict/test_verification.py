@@ -78,6 +78,17 @@ def test_a_canary_may_stay_for_its_soak(seconds: int, count: int) -> None:
     assert len(breaches(story)) == count
 
 
+@pytest.mark.parametrize(("seconds", "count"), [(3000, 0), (3100, 1)])
+def test_a_slow_workload_may_take_twice_its_last_startup(seconds: int, count: int) -> None:
+    story = Story()
+    story.single("web", "old")
+    story.node("new")
+    story.move("web", "old", "new", startups=[["Deployment shop/web", 1500]])
+    story.wait(seconds)
+    release(story)
+    assert len(breaches(story)) == count
+
+
 def test_a_marker_must_not_outlast_the_record() -> None:
     story = rotated()
     story.pod("web-2", "new")
