@@ -189,10 +189,11 @@ class _Trial:
         )
 
     def patch_node(self) -> Outcome | None:
-        """Try the patch that protects, labels and cordons a Node, unless the NodePool never needs it."""
-        refusal = self._refusal_to_close() if self._policy.jobs and not self._pool.static else None
-        if refusal is not None or self._policy.recreate or self._pool.static:
-            return refusal
+        """Try the patches that protect, label, cordon and close a Node, as far as the NodePool needs them."""
+        if self._pool.static:
+            return None
+        if self._policy.recreate:
+            return self._refusal_to_close()
         user, sample = self._hook_user, self._sample
         change = protect_change(sample.node, sample.claim.name, cordon=True)
         if change is None:
@@ -213,6 +214,8 @@ class _Trial:
                 "the refusal names. On AKS, Deployment Safeguards has such a policy.",
                 result.error.message,
             )
+        if result.error is None and (refusal := self._refusal_to_close()) is not None:
+            return refusal
         return _judge(
             result,
             f"the patch of the Node {sample.node.name}",
@@ -308,7 +311,9 @@ class _Trial:
         )
 
     def _refusal_to_close(self) -> Outcome | None:
-        """Try the patch that closes a Node for ``spec.jobs``. Return None if the patch is admitted."""
+        """Try the patch that closes a Node for its Jobs. Return None if it is admitted or not needed."""
+        if self._policy.jobs is None:
+            return None
         sample = self._sample
         patch = build_node_patch(sample.node_json, close_change(sample.node, datetime.now(UTC)))
         result = self._patch(NODES.object_path(sample.node.name), patch)
@@ -317,8 +322,9 @@ class _Trial:
         return _judge(
             result,
             f"the taint {names.CLOSED} on the Node {sample.node.name}",
-            f"Allow {self._hook_user} to taint and label Nodes, which spec.jobs needs, in RBAC and in "
-            "the policy that the refusal names.",
+            f"Allow {self._hook_user} to taint and label Nodes, in RBAC and in the policy that the "
+            "refusal names. The taint lets a node's Jobs finish. To evict Jobs instead, set "
+            "spec.jobs.enabled to false.",
         )
 
     def _patch(self, path: str, patch: Sequence[Json]) -> DryRunResult:

@@ -54,6 +54,7 @@ HOOK_SERVER: Final = (
     *_rule("list", "", "pods"),
     *_rule("get delete", "", "pods", names.NAMESPACE),
     *_rule("list", "policy", "poddisruptionbudgets"),
+    *_rule("list", "autoscaling", "horizontalpodautoscalers"),
     *_rule("get list", "apps", "daemonsets"),
     *_rule("get", "apps", "deployments replicasets statefulsets"),
     *_rule("get", "batch", "jobs"),
@@ -95,6 +96,7 @@ METACONTROLLER_FOR_DRAIN: Final = _rule(f"{_WATCH} update", "apps", "deployments
 OPTIONAL: Final = frozenset(
     (
         *_HISTORY,
+        *_rule("list", "autoscaling", "horizontalpodautoscalers"),
         *_rule("list", "apps", "daemonsets"),
         *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
         *_rule("get", "storage.k8s.io", "csinodes"),

@@ -260,6 +260,19 @@ def test_admission_policies_are_quoted_and_the_installed_settings_are_used(
     doctor.until("passed", *DRY_RUNS)
 
 
+def test_the_taint_is_tried_unless_the_wait_for_jobs_is_off(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    closes = f"has(object.spec.taints) && object.spec.taints.exists(t, t.key == '{names.CLOSED}')"
+    with present(plane, *denial("no-taint", "nodes", "UPDATE", closes)):
+        result = doctor.until("failed", "node-patch")["node-patch"]
+        with present(plane, policy(POOL, suspend=True, jobs={"enabled": False})):
+            assert doctor.run()[1]["node-patch"]["status"] == "passed"
+    assert "no-taint says no" in result["refusal"]
+    assert "spec.jobs.enabled" in result["fix"]
+    doctor.until("passed", "node-patch")
+
+
 def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(
     plane: ControlPlane, world: World, doctor: Doctor
 ) -> None:
