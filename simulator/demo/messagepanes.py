@@ -27,7 +27,7 @@ def message_panes(progress: Progress, rows: int, width: int) -> RenderableType:
     announcements = progress.announcements
     steps = [one for one in progress.messages if not one.is_announcement]
     newest = [one for one in announcements if one.at == announcements[-1].at]
-    needed = sum(len(_lines(one, width)) for one in newest)
+    needed = sum(len(_lines(one, rows + 1, width)) for one in newest)
     upper = min(rows + 1, max(needed, min(_ANNOUNCEMENT_ROWS, rows - 1)))
     parts = [_title("Faults, administrators and Events"), *_last(announcements, upper, width)]
     if upper <= rows:
@@ -43,17 +43,18 @@ def _last(messages: Sequence[Message], rows: int, width: int) -> list[Text]:
     """Return exactly ``rows`` lines, with as many of the last messages as fit completely."""
     lines: list[Text] = []
     for one in reversed(messages):
-        more = _lines(one, width)
+        more = _lines(one, rows, width)
         if lines and len(more) + len(lines) > rows:
             break
         lines = more + lines
     return (lines + [Text("")] * rows)[:rows]
 
 
-def _lines(message: Message, width: int) -> list[Text]:
+def _lines(message: Message, rows: int, width: int) -> list[Text]:
     time = f"{message.at:%a %H:%M:%S} "
     style = "yellow" if message.is_announcement else ""
-    return [
-        Text.assemble((line[: len(time)], "dim"), (line[len(time) :], style))
-        for line in wrapped(message.text, width, time)
-    ]
+    lines = wrapped(message.text, width, time)
+    # A message that would be cut off also uses the column below its time.
+    first, *rest = lines if len(lines) <= rows else wrapped(time + message.text, width)
+    head = Text.assemble((first[: len(time)], "dim"), (first[len(time) :], style))
+    return [head, *(Text(line, style) for line in rest)]

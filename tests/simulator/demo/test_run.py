@@ -111,8 +111,8 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
         "This rotation is a canary",
         outcome["haltMessage"],
         "rolls the node image back to image-v1",
-        "Event RotationResumed",
         "Pod orders-0 is Ready",
+        "Event RotationResumed",
     ]
     assert sorted(steps, key=shown.index) == steps
 
