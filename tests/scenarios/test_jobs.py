@@ -1,4 +1,4 @@
-"""Tests whole rotations of NodePools that run Jobs, with and without ``spec.jobs``."""
+"""Tests whole rotations of NodePools that run Jobs, with and without the wait for them."""
 
 from __future__ import annotations
 
@@ -60,9 +60,9 @@ def test_a_pool_with_a_stream_of_jobs_is_rotated_and_no_job_is_killed(
     assert (len(stage.told(names.NODE_CLOSED)), stage.told(names.NODE_REOPENED)) == (2, [])
 
 
-def test_without_the_setting_the_same_rotations_kill_jobs(stage: Pools) -> None:
+def test_without_the_wait_the_same_rotations_kill_jobs(stage: Pools) -> None:
     originals = _streams(stage)
-    stage.rotate()
+    stage.rotate(jobs={"enabled": False})
     stage.pause(5 * MINUTE)
     assert _rotated(stage) == originals
     assert outcome_of(stage.changes).killed >= 4

@@ -25,7 +25,10 @@ def each_kind_of_controller(stage: Stage) -> None:
     )
     for name in ("job", "bare", "agent"):
         driver.world.await_lodgers(name)
-    driver.renew()
+    # The Job never finishes, and only a Job that is evicted has to be verified.
+    driver.govern(jobs={"enabled": False})
+    driver.ask_for(claim)
+    driver.finish()
 
     # The `verifying` record lists no workloads if they have recovered before the old node is gone.
     versions = [change.object for change in driver.changes if driver.is_pool(change)]
