@@ -21,12 +21,12 @@ from hooks.rotation.model.decision import (
     Step,
     delay_until_next_sync,
 )
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
-from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
@@ -116,10 +116,12 @@ def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
     pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
     policy, lane = rotation.policy, rotation.lane
+    # Of all hazards, a lasting one that refuses the eviction has the earliest last chance.
+    earliest = Queued(claim, not_before=first_forced_start(policy, claim, ALWAYS, now))
     if (
         safety.enforce
         and lane.last_chance != claim.name
-        and not on_last_chance(policy, (Queued(claim),), now)
+        and not on_last_chance(policy, (earliest,), now)
     ):
         # No hazard can be overridden yet, and the delete guard refuses a harmful drain.
         return (rotation.deletion(),)
