@@ -22,8 +22,8 @@ from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Failures, Move
+from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.records import Failures, Move, Workload
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
@@ -61,6 +61,13 @@ def first_deadline(view: View) -> datetime | None:
     return None if first is None or far else first.replace(microsecond=0)
 
 
+def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool:
+    """Return whether the workload exists, and has not recovered from the rotation that began at ``since``."""
+    # An operator may delete a crashing Pod in order to recreate it, so fewer Pods are no recovery. A
+    # workload without any Pod has been deleted.
+    return bool(missing_pods(reader, workload, since) and read_health(reader, workload).size)
+
+
 def _choose_trial(view: View, failures: Failures) -> str:
     """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
     move = failures.move
@@ -90,10 +97,8 @@ def _is_outdated(view: View, move: Move, claim: Claim) -> bool:
 def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> str:
     """Return why the halt may end, as a clause that follows "because", or ""."""
     reader, move, soak = view.reader, failures.move, policy.safety.canary_soak
-    # An operator may delete a crashing Pod in order to recreate it, so fewer Pods do not end a halt. A
-    # workload without any Pod has been deleted.
     if any(
-        (missing_pods(reader, each, move.started) and read_health(reader, each).size)
+        is_still_broken(reader, each, move.started)
         or may_be_crash_looping(reader, move, each, view.now - soak)
         for each in move.workloads
     ):

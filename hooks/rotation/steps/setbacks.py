@@ -16,15 +16,15 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.evidence import successor_claim
-from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.model.decision import Decision, LogLine, Step, Upkeep
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Broken, Failures, Unrecovered
 from hooks.rotation.policy.windows import open_occurrence
+from hooks.rotation.reports.events import event_name
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.halt import first_deadline, review_halt
+from hooks.rotation.steps.halt import first_deadline, is_still_broken, review_halt
 from hooks.rotation.steps.verify import Review, Setback
 
 _MAX_BROKEN: Final = 50
@@ -51,7 +51,9 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
             broken = _cleared(broken)
         else:
             event = not_recovered_event(view.pool, setback.move, setback.broken, view.now)
-            upkeep += Upkeep(writes=(event,))
+            # Each verdict on the rotation's workloads gets its own Warning.
+            name = event_name(event.name, setback.broken[0].workload.title)
+            upkeep += Upkeep(writes=(replace(event, name=name),))
     if policy is not None and not policy.safety.enforce:
         failures, broken = None, []
     # A halt outlasts a policy that is missing or invalid for a while.
@@ -73,15 +75,16 @@ def _store(view: View, failures: Failures | None, unrecovered: Unrecovered) -> U
 def _still_broken(view: View, decision: Decision, review: Review) -> list[Broken]:
     """Return the recorded workloads, without those that this sync finds to have recovered."""
     recorded, policy = list(view.pool.unrecovered.broken), view.governance.policy
-    if not recorded or policy is None:
+    if not recorded:
         return recorded
     # An outdated entry skips no node, because the check reads the workload. So nothing is read between
     # the windows, or while a rotation needs the time of the sync.
-    is_idle = decision.step is Step.IDLE and open_occurrence(policy.windows, view.now) is not None
+    is_open = policy is not None and open_occurrence(policy.windows, view.now) is not None
+    is_idle = is_open and decision.step is Step.IDLE
     reader = view.reader.briefly()
     for each in tuple(recorded) if is_idle or review.setbacks else ():
         with suppress(ReadError):
-            if not missing_pods(reader, each.workload, each.started):
+            if not is_still_broken(reader, each.workload, each.started):
                 recorded.remove(each)
     return recorded
 
@@ -124,7 +127,9 @@ def _add_failure(earlier: Failures, latest: Failures) -> Failures:
         old=earlier.move.old,
         started=min(latest.move.started, (latest if latest.node_failed else earlier).move.started),
     )
-    return replace(latest, count=earlier.count + latest.count, move=move)
+    # The workloads of one rotation can be judged at different times.
+    repeated = latest.move.claim == earlier.move.claim
+    return replace(latest, count=earlier.count + latest.count - repeated, move=move)
 
 
 def _report_failure(view: View, failure: Failures) -> Upkeep:

@@ -24,6 +24,7 @@ from hooks.rotation.health.recovery import (
     is_progressing,
     is_stuck,
     missing_pods,
+    moved_pods,
     pods_after_move,
     quote_cause,
 )
@@ -39,7 +40,7 @@ from hooks.rotation.model.decision import (
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import ListTooLongError, ReadError, budgets_of
+from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Move, Workload
 from hooks.rotation.model.selectors import Selector
@@ -124,8 +125,9 @@ def review_rotations(view: View, decision: Decision) -> Review:
 def _review_long_drain(view: View, policy: Policy, lane: Lane) -> Review:
     """Report the workloads that a drain has broken, without waiting for the drain's last Pod."""
     move = lane.moving
-    # Once a drain has released its workloads, they have recovered, and other rotations may move them.
-    if move is None or not lane.delete_decided or lane.reserved != lane.workloads:
+    # Other rotations may move the workloads that a drain has released, unless they wait for it as a canary.
+    released = lane.reserved != lane.workloads
+    if move is None or not lane.delete_decided or (released and not move.canary):
         return Review()
     claim = view.claim_named(lane.anchor)
     since = None if claim is None else claim.deleting_since
@@ -139,13 +141,29 @@ def _review_long_drain(view: View, policy: Policy, lane: Lane) -> Review:
             for each in move.workloads
             if not any(belongs_to(pod, each) for pod in leaving)
             and missing_pods(reader, each, move.started)
+            and _lacks_an_evicted_pod(reader, move, each)
             and is_stuck(reader, move, each, view.now - time_to_recover(move, policy.safety, each))
         ]
         if stuck and (setback := _Verification(view, policy, lane, move).setback(stuck)):
-            rest = tuple(e for e in move.workloads if e not in setback.move.workloads)
-            record = to_annotation(replace(move, workloads=rest, completed=None)) if rest else None
-            return Review(Upkeep({lane_key(lane.number, names.MOVING): record}), (setback,))
+            key = lane_key(lane.number, names.MOVING)
+            return _continue_without(key, replace(move, completed=None), setback)
     return Review()
+
+
+def _continue_without(key: str, move: Move, setback: Setback) -> Review:
+    """Report the setback, and keep only the other workloads of ``move`` in the annotation ``key``."""
+    rest = tuple(each for each in move.workloads if each not in setback.move.workloads)
+    record = to_annotation(replace(move, workloads=rest)) if rest else None
+    return Review(Upkeep({key: record}), (setback,))
+
+
+def _lacks_an_evicted_pod(reader: Reader, move: Move, workload: Workload) -> bool:
+    """Return whether the workload lacks more Pods than those that turned unready without being moved."""
+    unready, moved = (
+        sum(not pod.ready for pod in read(reader, move, workload))
+        for read in (pods_after_move, moved_pods)
+    )
+    return bool(moved) or missing_pods(reader, workload, move.started) > unready - workload.unready
 
 
 def _verify_at_once(view: View, policy: Policy) -> Review:
@@ -240,10 +258,19 @@ class _Verification:
         soak = ZERO if move.recovered is None else policy.safety.canary_soak
         # The other workloads are read only if one of them may be allowed more time.
         awaited = [first, *lagging] if move.startups else [first]
-        if view.now >= add_clamped(recovery_deadline(move, policy.safety, awaited), soak):
+        in_time = [
+            each
+            for each in awaited
+            if view.now < add_clamped(recovery_deadline(move, policy.safety, (each,)), soak)
+        ]
+        if not in_time:
             return self._judge([*awaited, *lagging])
+        first, overdue = in_time[0], [each for each in awaited if each not in in_time]
         waiting, recovered = self._wait_for(first), move.recovered
-        if self._only_waits(awaited):
+        # A slow workload does not delay the verdict on the others.
+        if overdue and policy.safety.enforce and (setback := self.setback(overdue)):
+            return waiting + _continue_without(self._key, move, setback)
+        if self._only_waits(in_time):
             return waiting + self._begin_waiting(first)
         if recovered is None or not has_relapsed(view.reader, move, first, recovered):
             return waiting
@@ -309,10 +336,15 @@ class _Verification:
         """Return what is broken among workloads whose time to recover has run out, or None if nothing is."""
         view, reader, move = self._view, self._view.reader, self._with_successor()
         recently = view.now - self._policy.safety.recovery_timeout / 2
+        # While a drain waits, a later rotation can move and break a workload that the drain has released.
+        later = {
+            e.workload.identity for e in view.pool.unrecovered.broken if e.started > move.started
+        }
         broken = [
             each
             for each in lagging
-            if not has_scaled_down(reader, each)
+            if each.identity not in later
+            and not has_scaled_down(reader, each)
             and not is_progressing(reader, move, each, recently)
         ]
         if not broken:
@@ -390,7 +422,14 @@ class _Verification:
             "rotation verified", fields, on_change=True, about=move.claim, change_key="1"
         )
         upkeep = self._store(verified) + self._watch(verified) + Upkeep(reports=(line,))
-        return Review(upkeep, succeeded=proof is not None, verified=verified)
+        succeeded = proof is not None and not self._has_had_a_setback()
+        return Review(upkeep, succeeded=succeeded, verified=verified)
+
+    def _has_had_a_setback(self) -> bool:
+        """Return whether the rotation has broken a workload that its record no longer lists."""
+        pool, claim = self._view.pool, self._move.claim
+        failed = pool.failures is not None and pool.failures.move.claim == claim
+        return failed or any(each.claim == claim for each in pool.unrecovered.broken)
 
     def _is_pressed_for_time(self) -> bool:
         """Return whether a node would miss its deadline if the NodePool waited for the soak."""
