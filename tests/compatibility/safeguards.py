@@ -23,11 +23,11 @@ from tests.support.world import YOUNG
 
 _STRICT_PULL: Final = partial(pulls.world, failurePolicy="Fail")
 JOURNEYS: Final = (
-    Journey("verification", safety.one_node),
+    Journey("verification", safety.two_nodes),
     Journey("canary", safety.new_image),
     Journey(
         "halt",
-        safety.two_nodes,
+        lambda: safety.unproven(safety.two_nodes()),
         (*safety.BREAK_PODS, *on(safety.HALT_IS_REPORTED, delete_policy)),
     ),
     Journey("last chance", safety.protected_queue, on(DECIDED, delete_policy)),
@@ -40,7 +40,7 @@ JOURNEYS: Final = (
 KEYS: Final = frozenset(
     PREFIX + key
     for key in (
-        *("moving", "verifying", "last-verified", "verification-failed"),
+        *("moving", "verifying", "last-verified", "verification-failed", "unrecovered", "waiting"),
         *("last-chance", "for-drift", "drift-probe", "closed-at", "pre-pull"),
     )
 )
@@ -80,6 +80,7 @@ class Guarded(Continuation):
     turns = TURNS | {
         *("VerificationFailed", "RotationHalted", "RotationResumed", "RotationPostponed"),
         *("LastChance", "DriftLoop", "NodeReopened", "PrePullCompleted", "PrePullFailed"),
+        *("WorkloadNotRecovered", "RotationWaiting"),
     }
     jobs_finish = True
 

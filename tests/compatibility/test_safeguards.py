@@ -22,7 +22,7 @@ from tests.compatibility.safeguards import Guarded
 from tests.forecast.served import serving
 from tests.support import pulls
 from tests.support.live import CLAIM, NODE, POD, POOL
-from tests.support.surroundings import later
+from tests.support.surroundings import edit_template, later
 
 
 @pytest.fixture(autouse=True)
@@ -36,16 +36,16 @@ def _record(stored: Cluster, kind: str, name: str, key: str) -> Json:
     return found
 
 
-def each(journey: str, chosen: Callable[[Cluster], object]) -> pytest.MarkDecorator:
-    """Run the test for the chosen clusters of a journey. Each release must have stored at least one."""
+def each(journeys: str, chosen: Callable[[Cluster], object]) -> pytest.MarkDecorator:
+    """Run the test for the chosen clusters of the journeys "a|b". Each release must have stored one."""
     cases: list[object] = []
     for path in files("safeguards.json"):
         found = [
             pytest.param(stored, id=f"{path.parent.name}: {title}")
             for title, stored in read(path).items()
-            if title.startswith(f"{journey},") and chosen(stored)
+            if title.partition(",")[0] in journeys.split("|") and chosen(stored)
         ]
-        assert found, f"{path} has no such cluster of the journey {journey!r}."
+        assert found, f"{path} has no such cluster of the journeys {journeys!r}."
         cases += found
     return pytest.mark.parametrize("stored", cases)
 
@@ -63,10 +63,52 @@ def _verifying(stored: Cluster) -> Json:
     return _record(stored, POOL, "api", "verifying")
 
 
-@each("halt", lambda stored: _record(stored, POOL, "api", "verification-failed"))
-def test_a_halt_lasts_until_the_user_resumes(stored: Cluster, tmp_path: Path) -> None:
+def _with_failing_pods(stored: Cluster) -> Guarded:
+    """Return a continuation in which the moved Pods do not become Ready."""
     course = Guarded(stored)
     course.around.pods_start = False
+    # The tests of 0.3.0 moved a Pod without recreating it, which a real cluster cannot do.
+    moved = course.cluster.objects[POD]["default/web-of-old"]
+    moved["metadata"]["creationTimestamp"] = note(course.cluster.pool, "last-rotation-at")
+    return course
+
+
+every_halt = each("halt", lambda stored: _record(stored, POOL, "api", "verification-failed"))
+
+
+@every_halt
+def test_a_halt_ends_when_the_workload_runs_again(stored: Cluster) -> None:
+    course = _with_failing_pods(stored)
+    assert _sync(course, 2) == ["RotationHalted"]
+    course.around.pods_start = True
+    assert _sync(course, 4)[1:] == ["RotationResumed", "RotationStarted"]
+
+
+@every_halt
+def test_a_halt_outlasts_the_deletion_of_the_workload_and_a_template_edit(stored: Cluster) -> None:
+    course = _with_failing_pods(stored)
+    del course.cluster.objects[POD]["default/web-of-old"]
+    del course.cluster.objects["replicasets"]["default/web"]
+    assert _sync(course, 2, seconds_apart=60) == ["RotationHalted"]
+    edit_template(course.cluster)
+    assert _sync(course, 4, seconds_apart=60) == ["RotationHalted"]
+
+
+@every_halt
+def test_each_template_edit_gets_one_trial_until_the_workload_runs(stored: Cluster) -> None:
+    course, expected = _with_failing_pods(stored), ["RotationHalted"]
+    for latest in ("new-1", "new-2"):
+        edit_template(course.cluster)
+        expected += ["RotationStarted", "RotationCompleted"]
+        assert _sync(course, 20, seconds_apart=10) == expected
+        assert course.cluster.objects[CLAIM].keys() == {latest, "other", "young"}
+    course.around.pods_start = True
+    assert _sync(course, 4) == [*expected, "RotationResumed", "RotationStarted"]
+
+
+@every_halt
+def test_a_halt_lasts_until_the_user_resumes(stored: Cluster, tmp_path: Path) -> None:
+    course = _with_failing_pods(stored)
     assert set(_sync(course, 4, seconds_apart=1200)) == {"RotationHalted"}
 
     with serving([course.cluster.pool, *course.cluster.policies.values()]) as server:
@@ -78,12 +120,30 @@ def test_a_halt_lasts_until_the_user_resumes(stored: Cluster, tmp_path: Path) ->
     assert _sync(course, 3)[-1] == "RotationStarted"
 
 
-@each("halt", lambda stored: "workloads" in _verifying(stored))
-def test_a_verification_blocks_the_next_node_and_fails_if_the_pods_stay_unready(
+def _is_recovering(stored: Cluster) -> bool:
+    return _verifying(stored).keys() & {"workloads", "recovered"} == {"workloads"}
+
+
+def _awaits_a_proven_revision(stored: Cluster) -> bool:
+    has_next_node = "other" in stored.objects[CLAIM]
+    return has_next_node and _is_recovering(stored) and "canary" not in _verifying(stored)
+
+
+@each("verification|halt", _awaits_a_proven_revision)
+def test_a_verification_blocks_the_next_node_until_its_workload_counts_as_broken(
     stored: Cluster,
 ) -> None:
-    course = Guarded(stored)
-    course.around.pods_start = False
+    course = _with_failing_pods(stored)
+    assert _sync(course, 4, seconds_apart=15) == []
+    # The revision is proven, so only the next node's workload is evidence against the new nodes.
+    assert _sync(course, 4, seconds_apart=15) == ["WorkloadNotRecovered", "RotationStarted"]
+    halt = ["RotationCompleted", "VerificationFailed", "RotationHalted"]
+    assert _sync(course, 16, seconds_apart=15)[2:] == halt
+
+
+@each("canary", _is_recovering)
+def test_a_canary_blocks_the_next_node_and_halts_if_the_pods_stay_unready(stored: Cluster) -> None:
+    course = _with_failing_pods(stored)
     # The cooldown lasts 20 seconds, and the recoveryTimeout one minute.
     assert _sync(course, 4, seconds_apart=15) == []
     assert _sync(course, 4, seconds_apart=15) == ["VerificationFailed", "RotationHalted"]

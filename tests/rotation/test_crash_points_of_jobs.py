@@ -8,12 +8,14 @@ from __future__ import annotations
 import pytest
 
 from hooks import names
+from tests.support import scene
 from tests.support.arrivals import recorded, strike
-from tests.support.happenings import announced, delete_policy, freeze, on, suspend
+from tests.support.happenings import announced, both, delete_policy, freeze, on, suspend
 from tests.support.job_worlds import busy, closed_nodes, job_pod
 from tests.support.live import NODE, POD
 from tests.support.mishaps import Fault, Journey, Run
-from tests.support.safety_journeys import BREAK_PODS, HALT_IS_REPORTED, one_node
+from tests.support.safety_journeys import BREAK_PODS, HALT_IS_REPORTED, one_node, unproven
+from tests.support.stage import Stage
 from tests.support.world import World
 
 CLOSED, REOPENED = names.NODE_CLOSED, names.NODE_REOPENED
@@ -29,10 +31,40 @@ def waiting_behind_a_rotation() -> World:
     world.claims += waiting.claims
     world.nodes += waiting.nodes
     world.pods.append(job_pod("n0"))
+    return unproven(world)
+
+
+def by_default() -> World:
+    world = busy()
+    del world.policies[0]["spec"]["jobs"]
     return world
 
 
+def cooling_down() -> World:
+    """Return a world whose node stays closed after its Job, because a cooldown lasts two more minutes."""
+    world = busy()
+    scene.mark(world.pool, last_rotation_at="2026-11-29T19:52:00Z")
+    return world
+
+
+def is_protected(stage: Stage) -> bool:
+    return names.DO_NOT_DISRUPT in stage.notes(stage.objects[NODE]["node-n0"])
+
+
 JOURNEYS = {
+    Journey(
+        "the default policy waits",
+        by_default,
+        on(both(announced(CLOSED), is_protected), finish_job),
+    ): [CLOSED],
+    Journey(
+        "the protection ends with the Job",
+        cooling_down,
+        (
+            *on(both(announced(CLOSED), is_protected), finish_job),
+            *on(lambda stage: not is_protected(stage), freeze),
+        ),
+    ): [CLOSED, REOPENED],
     Journey("the Job finishes", busy, on(announced(CLOSED), finish_job)): [CLOSED],
     Journey("the user freezes", busy, on(announced(CLOSED), freeze)): [CLOSED, REOPENED],
     Journey("the policy goes", busy, on(announced(CLOSED), delete_policy)): [CLOSED, REOPENED],
@@ -54,6 +86,7 @@ def test_an_undisturbed_journey_reports_each_change_once_and_leaves_no_mark(
     assert [reason for reason in reasons if reason in {CLOSED, REOPENED}] == JOURNEYS[journey]
     assert (run.forestalled, closed_nodes(run.cluster)) == ((), [])
     assert names.CLOSED not in str(run.cluster.objects[NODE])
+    assert "do-not-disrupt" not in str(run.cluster.objects[NODE])
 
 
 @pytest.mark.slow_except("the user freezes")

@@ -13,6 +13,7 @@ from functools import cache
 import pytest
 
 from hooks import names
+from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.decision import Step
 from tests.rotation.test_crash_points import EVERY
 from tests.support.arrivals import LINES, differences, ending, recorded, strike
@@ -21,15 +22,25 @@ from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed
 from tests.support.safety_journeys import OUTCOMES, SAFETY_JOURNEYS
 
-MARKERS = (names.LAST_CHANCE, names.FOR_DRIFT)
+MARKERS = (names.LAST_CHANCE, names.FOR_DRIFT, names.WAITING)
 RECORDS = (
     names.MOVING,
     names.VERIFYING,
     names.LAST_VERIFIED,
     names.VERIFICATION_FAILED,
+    names.UNRECOVERED,
     names.DRIFT_PROBE,
 )
-PROGRESS = ("workloads", "canary", "recovered", "node_failed", "ended", "looping")
+PROGRESS = (
+    "workloads",
+    "canary",
+    "recovered",
+    "waiting",
+    "node_failed",
+    "trial",
+    "ended",
+    "looping",
+)
 """The members of a record whose presence shows how far the record has advanced."""
 WAITING = (Step.AWAIT_SUCCESSOR, Step.DRAINING)
 """The steps whose writes do not depend on the records. The other crash-point tests strike at them."""
@@ -59,9 +70,9 @@ def syncs_to_strike() -> dict[Journey, list[Passed]]:
             step, was, now = passed.decision.step, safety_state(passed.before), safety_state(after)
             kinds = tuple(point.kind for point in passed.points)
             reason = passed.decision.reason if was == now else None
-            template = passed.before.cluster.notes()[names.NODEPOOL_HASH_ANNOTATION]
-            what = (step, reason, template, kinds, was ^ now)
-            matters = was != now or (bool(was) and step not in WAITING)
+            what = (step, reason, "verification-failed trial" in was, kinds, was ^ now)
+            skips = reason in HAZARD_REASONS
+            matters = was != now or skips or (bool(was) and step not in WAITING)
             if kinds and (EVERY or (matters and what not in seen)):
                 found[journey].append(passed)
                 seen.add(what)
@@ -93,6 +104,10 @@ def test_faults_strike_in_every_state_of_every_record() -> None:
         "last-verified",
         "verification-failed",
         "verification-failed node_failed",
+        "verification-failed trial",
+        "verifying workloads waiting",
+        "waiting",
+        "unrecovered",
         "last-chance",
         "for-drift",
         "drift-probe",

@@ -11,17 +11,18 @@ from functools import cache
 from typing import Final
 
 from hooks import names
+from tests.search.hands import CLOCK
 from tests.search.state import State, find, put
-from tests.search.things import Thing, changed, with_condition, with_spec
-from tests.support.workloads import is_ready, set_drifted, set_ready
+from tests.search.things import Thing, changed, with_condition
+from tests.support.workloads import is_ready, recreate, set_drifted, set_ready
 
 ELSEWHERE: Final = "node-of-another-pool"
 """Where the Pods of a node go if that node has no successor."""
 
 
 @cache
-def ready_since(pod: Thing, since: str | None) -> Thing:
-    """Return the Pod as Ready from the time ``since``, or for None as a Pod that has never been Ready."""
+def ready_since(pod: Thing, since: str) -> Thing:
+    """Return the Pod as Ready from the time ``since``."""
     return changed(pod, lambda obj: set_ready(obj, since))
 
 
@@ -41,8 +42,12 @@ def moved_off(state: State, claim: Thing) -> tuple[Thing, ...]:
     successor = find(state.claims, claim.note(names.SURGE_CLAIM))
     target = ELSEWHERE if successor is None else successor.obj["status"]["nodeName"]
     evicted = (pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"])
-    recreated = (ready_since(with_spec(pod, "nodeName", target), None) for pod in evicted)
-    return put(state.apps, *recreated)
+    return put(state.apps, *(_recreated(pod, target, CLOCK[state.phase]) for pod in evicted))
+
+
+@cache
+def _recreated(pod: Thing, node: str, now: str) -> Thing:
+    return changed(pod, lambda obj: recreate(obj, node, now))
 
 
 def node_of(pod: Thing) -> str:

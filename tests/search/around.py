@@ -64,6 +64,9 @@ def helpful(state: State) -> Iterator[Move]:
     for pod in apps.unready(state):
         started = apps.ready_since(pod, CLOCK[state.phase])
         yield Move(f"{pod.name} becomes Ready", 0, partial(_app, state, started))
+    for pod in state.jobs:
+        rest = drop(state.jobs, pod.name)
+        yield Move(f"{pod.name} finishes", 0, partial(state._replace, jobs=rest))
 
 
 def _app(state: State, pod: Thing) -> State:

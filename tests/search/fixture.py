@@ -92,7 +92,7 @@ def _request(state: State, groups: Groups) -> Json:
 
 def _live(state: State) -> Objects:
     residents = [pod for host in state.nodes for pod in RESIDENTS.get(host.name, ())]
-    residents += state.apps
+    residents += (*state.apps, *state.jobs)
     pool = () if state.pool is None else (state.pool,)
     return {
         POOL: _named(pool),

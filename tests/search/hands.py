@@ -21,6 +21,7 @@ from hooks.cluster.reader import ApiReader
 from hooks.cluster.resources import (
     DAEMONSETS,
     EVENTS,
+    JOBS,
     PODDISRUPTIONBUDGETS,
     PODS,
     REPLICASETS,
@@ -29,6 +30,7 @@ from hooks.cluster.resources import (
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.selectors import Selector, matches
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
 from tests.support.live import POD, Json
@@ -59,7 +61,7 @@ RESIDENTS: Final[Mapping[str, tuple[Thing, ...]]] = {
     "node-third": (thing(POD, workload("shop-1", "third", name="shop")),),
 }
 """Who lives on the Nodes that were there from the beginning."""
-WORKLOADS: Final = {"old": "web", "other": "web", "third": "shop"}
+WORKLOADS: Final = {"old": "web", "other": "web", "third": "shop", "new": "cart"}
 LANDED: Final = thing(POD, workload("late-1", "new"))
 """A workload that comes to live on a fresh Node."""
 
@@ -124,7 +126,8 @@ class Hands:
         own = tuple(p for p in self.whole("pods") if p.obj["spec"].get("nodeName") == node)
         landed = (LANDED,) if node in self.whole("lived_on") else ()
         apps = tuple(p for p in self.whole("apps") if p.obj["spec"]["nodeName"] == node)
-        return RESIDENTS.get(node, ()) + landed + own + apps
+        jobs = tuple(p for p in self.whole("jobs") if p.obj["spec"]["nodeName"] == node)
+        return RESIDENTS.get(node, ()) + landed + own + apps + jobs
 
     def get_nodepool(self, name: str) -> Json | None:
         pool = self.whole("pool")
@@ -146,7 +149,7 @@ class Hands:
         return [pod.obj for pod in self.residents(node)]
 
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        if kind is DAEMONSETS:
+        if kind in {DAEMONSETS, JOBS}:
             return None
         assert kind is REPLICASETS
         return replica_sets(pod.obj for pod in self.whole("apps")).get(f"{namespace}/{name}")
@@ -240,6 +243,11 @@ class Reads(ApiReader):
     @override
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         return tuple(pod.value for pod in self.api.residents(node))
+
+    @override
+    def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
+        nodes = (host.value for host in self.api.whole("nodes"))
+        return tuple(node for node in nodes if matches(selector, node.labels))[:most]
 
     @override
     def placeholder(self, name: str) -> Pod | None:

@@ -80,7 +80,8 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
         _has_successor(state, claim)
     living = [one for one in state.claims if one.uid in state.ours - {claim.uid}]
     expect(
-        holds=len(living) < job.write.policy.parallelism,
+        holds=sum(not _only_waits(state, one, job.write) for one in living)
+        < job.write.policy.parallelism,
         promise="S2: two candidates of a lane that we deleted at once",
     )
     apart = all(WORKLOADS[one.name] != WORKLOADS[claim.name] for one in living)
@@ -88,6 +89,18 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     state = safety_judge.deleted(state, pool, claim, lane)
     raced = {claim.uid} if _taken_back(state, lane) else set()
     return state._replace(ours=state.ours | {claim.uid}, raced=state.raced | raced)
+
+
+def _only_waits(state: State, claim: Thing, write: DeleteRotatedClaim) -> bool:
+    """Return whether a drain has outlasted the cooldown, and its own lane records it as waiting."""
+    assert state.pool is not None
+    since = datetime.fromisoformat(claim.obj["metadata"]["deletionTimestamp"])
+    lasted = datetime.fromisoformat(CLOCK[state.phase]) - since
+    return (
+        _anchors(state, claim)
+        and state.pool.note(_lane(state, claim.name) + names.WAITING) is not None
+        and lasted >= max(write.policy.cooldown_after, timedelta(minutes=1))
+    )
 
 
 def _taken_back(state: State, lane: str) -> bool:
@@ -160,7 +173,8 @@ def _reaped(state: State, victim: Thing, anchor: str) -> None:
 
 
 def protected(state: State, host: Thing) -> None:
-    """What operators put on a Node is still there."""
+    """What operators put on a Node is still there, and a closed Node's Jobs are protected."""
+    safety_judge.patched(state, host)
     for name, mark in state.planted:
         if name == host.name:
             there = (
@@ -213,7 +227,7 @@ def _lane_updated(state: State, flight: Flight, new: Thing, lane: str) -> State:
         expect(holds=bool(known), promise="started without a policy")
         suspended = any(getattr(policy, "suspend", False) for policy in known)
         expect(holds=not suspended, promise="started while suspended")
-        safety_judge.started(state, pool, lane)
+        safety_judge.started(state, pool, lane, anchor)
         if new.note(lane + names.ROTATION_MODE) is not None:
             state = _tried(state, uid)
     if new.note(lane + names.ACTIVE_ROTATION_STATE) == "draining":

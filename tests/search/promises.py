@@ -8,7 +8,7 @@ from typing import Any, Final
 from tests.search.things import Thing
 
 LIFE: Final = timedelta(hours=336)
-LANES: Final = ("", "lane-2.")
+LANES: Final = ("", "lane-2.", "lane-3.")
 
 
 class Broken(Exception):

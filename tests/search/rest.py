@@ -15,7 +15,7 @@ from tests.search.around import delete_pool, helpful
 from tests.search.hands import CLOCK, LAST, reads
 from tests.search.judge import FROZEN, left
 from tests.search.promises import expect
-from tests.search.safety_judge import is_halted
+from tests.search.safety_judge import is_halted, synced
 from tests.search.state import ANSWERED, WRITING, State, after, shown
 from tests.search.things import noted
 
@@ -69,6 +69,7 @@ class Rest:
             expect(holds=len(path) < LONGEST, promise=f"L1: no rest after {steps[-12:]}")
             self.passes += 1
             new = whole_pass(state)
+            synced(state, new)
             steps.append("pass")
             constant = constant + 1 if new != state else 0
             expect(holds=constant < CONSTANT, promise=f"L2: steps undo each other: {steps[-12:]}")

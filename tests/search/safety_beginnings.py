@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any, Final
 
 from hooks import names
 from tests.search.around import rules
 from tests.search.beginnings import LATER, side_by_side, state_of
 from tests.search.explore import Beginning
+from tests.search.things import thing
 from tests.support import scene
-from tests.support.live import Json
-from tests.support.workloads import give_old_image, replica, set_drifted
-from tests.support.world import YOUNG, World, node, nodeclaim
+from tests.support.job_worlds import job_pod
+from tests.support.live import POD, Json
+from tests.support.workloads import give_old_image, recreate, replica, set_drifted
+from tests.support.world import DUE, YOUNG, World, node, nodeclaim, uid_of
 
 SAFETY: Final = {"recoveryTimeout": "5m", "canarySoak": "5m"}
 """With these times, the next phase of the clock ends both a verification and a soak."""
+TIMED_OUT: Final = "2026-11-29T19:54:00Z"
+"""The ``recoveryTimeout`` of a rotation that completed at this time is over when the search begins."""
+CANARY: Final = {"canary": True, "old": ["image-old"]}
+WEB: Final = "bb2bd496"
+"""The hash by which a rotation reserves the ReplicaSet ``web``."""
 
 
 def _beginning(name: str, world: World, *pods: Json, **spec: Any) -> Beginning:
@@ -33,8 +41,13 @@ def _one_surge() -> World:
     return world
 
 
-def _verifying(name: str, world: World, completed: str, **spec: Any) -> Beginning:
-    """Return a beginning in which ``old`` has been rotated, and its Pod is not Ready on the successor."""
+def _verifying(
+    name: str, world: World, completed: str, more: Json | None = None, **spec: Any
+) -> Beginning:
+    """Return a beginning in which ``old`` has been rotated, and its Pod is not Ready on the successor.
+
+    ``more`` has further members of the rotation's record.
+    """
     scene.drop(world.claims, "old")
     scene.drop(world.nodes, "node-old")
     scene.drop(world.pods, names.PLACEHOLDER_PREFIX + "old")
@@ -48,26 +61,67 @@ def _verifying(name: str, world: World, completed: str, **spec: Any) -> Beginnin
         "successor": "node-new",
         "template": template,
         "completed": completed,
+        **(more or {}),
     }
     scene.mark(world.pool, active_rotation=None, active_rotation_uid=None)
     scene.mark(world.pool, verifying=json.dumps(record), last_rotation_at=completed)
-    starting = replica("cart", "new", ready=False)
+    starting = _recreated("cart", "new", completed)
     made = _beginning(name, world, starting, replica("mail", "third"), **spec)
     moved = frozenset({("", starting["metadata"]["name"])})
-    return Beginning(name, made.state._replace(moved=moved), made.rules)
+    return replace(made, state=made.state._replace(moved=moved, unproven="canary" in record))
 
 
-def _awaits_recovery() -> Beginning:
+def _recreated(app: str, on: str, at: str) -> Json:
+    pod = replica(app, on)
+    recreate(pod, f"node-{on}", at)
+    return pod
+
+
+def _with_due(world: World, *claims: str) -> World:
+    world.claims += [nodeclaim(name, created=LATER) for name in claims]
+    world.nodes += [node(name, created=LATER) for name in claims]
+    return world
+
+
+def _awaits(name: str, completed: str, **record: Any) -> Beginning:
+    """Return a beginning in which the NodeClaim ``third`` waits for the only lane's verification."""
+    return _verifying(name, _with_due(_one_surge(), "third"), completed, record)
+
+
+def _trial() -> Beginning:
+    """Return a beginning in which a canary is about to fail, and the image has changed again since."""
+    world = _with_due(_one_surge(), "third")
+    set_drifted(scene.named(world.claims, "new"), scene.DELETED)
+    # The healthy node is due, so only the halt keeps it from being rotated.
+    return _verifying("the trial of a halt", world, TIMED_OUT, CANARY)
+
+
+def _blocked_drain() -> Beginning:
+    """Return a beginning in which a Pod has not left ``old``. Only ``other`` shares that Pod's workload."""
+    world = _with_due(scene.without_pods(_one_surge()), "other", "third")
+    world.claims[0] = nodeclaim("old", scene.DRAINING, deleted=scene.DECIDED)
+    scene.mark(world.pool, **scene.SURGE_DECISION, workloads=WEB)
+    made = _beginning("a drain only waits", world)
+    return replace(made, state=made.state._replace(ours=frozenset({uid_of("old")})))
+
+
+def _busy() -> Beginning:
+    made = _beginning("a Job is running", _with_due(World(), "old"))
+    return replace(made, state=made.state._replace(jobs=(thing(POD, job_pod("old")),)))
+
+
+def _last_window(name: str, down_since: str) -> Beginning:
+    """Return a beginning with a degraded workload, whose node expires 10 hours after its last window."""
     world = _one_surge()
-    world.claims.append(nodeclaim("third", created=LATER))
-    world.nodes.append(node("third", created=LATER))
-    return _verifying("a lane awaits recovery", world, scene.DELETED)
+    world.claims[0] = nodeclaim("old", scene.INDUCED, created="2026-11-16T06:10:00Z")
+    scene.mark(world.pool, last_chance="old")
+    return _beginning(name, world, replica("cart", "old"), _recreated("cart", "far", down_since))
 
 
 def _times_out() -> Beginning:
     """Return a beginning whose first lane is about to fail verification beside a surge in the second."""
-    world, long_ago = side_by_side("third"), "2026-11-29T19:54:00Z"
-    return _verifying("a verification times out", world, long_ago, parallelism=2)
+    world = side_by_side("third")
+    return _verifying("a verification times out", world, TIMED_OUT, CANARY, parallelism=2)
 
 
 def _two_canaries() -> Beginning:
@@ -96,7 +150,14 @@ def _drifted() -> Beginning:
 def safety_beginnings() -> tuple[Beginning, ...]:
     """Return all beginnings about workload safety."""
     return (
-        _awaits_recovery(),
+        _awaits("a lane awaits recovery", scene.DELETED),
+        _awaits("a workload is broken", TIMED_OUT),
+        _awaits("a workload is slow", TIMED_OUT, startups=[["ReplicaSet default/cart", 600]]),
+        _trial(),
+        _blocked_drain(),
+        _busy(),
+        _last_window("a lasting blocker", DUE),
+        _last_window("a blocker that may end", YOUNG),
         _times_out(),
         _two_canaries(),
         _degraded("a degraded workload"),

@@ -1,4 +1,4 @@
-"""The promises of workload safety, judged at each start and each delete.
+"""The promises of workload safety, judged at each start, each delete and each change of a halt.
 
 Like :mod:`tests.search.judge`, this module does not ask the software. It knows from ``State.moved`` which
 Pods a rotation has evicted, and does not trust the records on the NodePool for that.
@@ -6,11 +6,12 @@ Pods a rotation has evicted, and does not trust the records on the NodePool for 
 
 from __future__ import annotations
 
+import json
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from tests.search.apps import node_of
+from tests.search.apps import ELSEWHERE, node_of, unready
 from tests.search.hands import CLOCK
 from tests.search.promises import LANES, LIFE, expect, ready
 from tests.search.state import State, find
@@ -22,6 +23,9 @@ SOAK: Final = timedelta(minutes=5)
 NEXT_WINDOW: Final = datetime.fromisoformat("2026-11-30T18:00:00Z")
 """A node that expires before this time has its last chance in the window of the search."""
 RECORDS: Final = (names.VERIFYING, names.LAST_VERIFIED)
+SETBACKS: Final = (names.VERIFICATION_FAILED, names.UNRECOVERED)
+FAILED_SUCCESSOR: Final = "new"
+"""The only new NodeClaim that is ever Drifted, and therefore the only one that a halt may rotate."""
 
 
 def is_halted(pool: Thing) -> bool:
@@ -31,17 +35,18 @@ def is_halted(pool: Thing) -> bool:
 
 def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     """Judge the delete of a rotated NodeClaim, and return the state that remembers the evicted Pods."""
-    expect(holds=not is_halted(pool), promise="halt: deleted in a halted pool")
+    is_trial = claim.name == FAILED_SUCCESSOR
+    expect(holds=is_trial or not is_halted(pool), promise="halt: deleted in a halted pool")
+    kills = any(node_of(pod) == claim.obj["status"]["nodeName"] for pod in state.jobs)
+    expect(holds=not kills, promise="jobs: drained a Job before its last chance")
     created = claim.obj["metadata"]["creationTimestamp"]
     is_due = created < YOUNG or _condition(claim, "Drifted").get("status") == "True"
-    expect(holds=is_due, promise="drift: deleted a node that is no longer due")
+    expect(holds=is_due or is_trial, promise="drift: deleted a node that is no longer due")
     here = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
-    if datetime.fromisoformat(created) + LIFE >= NEXT_WINDOW:
-        # No workload has more than two Pods, so the drain would leave none of them Ready.
-        harms = any(is_ready(pod.obj) and _is_degraded(state, pod) for pod in here)
-        expect(
-            holds=not harms, promise="health: drained a degraded workload before its last chance"
-        )
+    # No workload has more than two Pods, so the drain would leave none of them Ready.
+    siblings = (other for pod in here if is_ready(pod.obj) for other in _replicas(state, pod))
+    if down := [pod for pod in siblings if not is_ready(pod.obj)]:
+        _may_force(state, datetime.fromisoformat(created) + LIFE, down)
     if _changes_image(claim):
         _waits_for_the_canary(state)
     # A rotation counts the Ready Pods when it decides to delete. The judge does not know that moment, so
@@ -51,7 +56,24 @@ def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
         for pod in here
         if all(is_ready(each.obj) and _ready_at(each) == DUE for each in _replicas(state, pod))
     }
-    return state._replace(moved=state.moved | steady)
+    # A Pod that has always been Ready on the old node proves that node's revision.
+    unproven = bool(here) and (_changes_image(claim) or all(_ready_at(pod) != DUE for pod in here))
+    return state._replace(moved=state.moved | steady, unproven=state.unproven or unproven)
+
+
+def _may_force(state: State, expiry: datetime, down: list[Thing]) -> None:
+    """Require that Karpenter would also drain the node while the Pods ``down`` are not Ready."""
+    expect(
+        holds=expiry < NEXT_WINDOW,
+        promise="health: drained a degraded workload before its last chance",
+    )
+    now = datetime.fromisoformat(CLOCK[state.phase])
+    since = max(_ready_at(pod) or pod.obj["metadata"]["creationTimestamp"] for pod in down)
+    lasting = now - datetime.fromisoformat(since) >= timedelta(days=7)
+    expect(
+        holds=lasting or expiry - now <= timedelta(hours=2),
+        promise="health: forced a blocker that may end before the expiry",
+    )
 
 
 def _waits_for_the_canary(state: State) -> None:
@@ -71,9 +93,12 @@ def _waits_for_the_canary(state: State) -> None:
     expect(holds=not runs_since, promise="canary: drained before the soak was over")
 
 
-def started(state: State, pool: Thing, lane: str) -> None:
+def started(state: State, pool: Thing, lane: str, claim: str) -> None:
     """Judge the start of a rotation in a lane. ``pool`` is the NodePool before the start."""
-    expect(holds=not is_halted(pool), promise="halt: started in a halted pool")
+    expect(
+        holds=claim == FAILED_SUCCESSOR or not is_halted(pool),
+        promise="halt: started in a halted pool",
+    )
     # After the accepted race of `judge.deleted`, the outcome of a rotation and its record can be lost.
     recovering = any(own == lane and _is_recovering(state, name) for own, name in state.moved)
     expect(
@@ -84,13 +109,42 @@ def started(state: State, pool: Thing, lane: str) -> None:
 
 def updated(state: State, pool: Thing, new: Thing) -> State:
     """Judge an update of the NodePool, and return the state without the Pods of rotations that failed."""
-    if not is_halted(new) or new.note(names.VERIFICATION_FAILED) == pool.note(
-        names.VERIFICATION_FAILED
-    ):
+    if not state.moved or all(new.note(key) in {None, pool.note(key)} for key in SETBACKS):
         return state
     busy = (names.VERIFYING, names.ACTIVE_ROTATION)
     unfinished = {lane for lane in LANES if any(new.note(lane + key) for key in busy)}
     return state._replace(moved=frozenset(each for each in state.moved if each[0] in unfinished))
+
+
+def synced(state: State, new: State) -> None:
+    """Judge how a whole sync, during which nothing else has happened, begins, changes or ends a halt."""
+    if not state.apps or state.pool is None or new.pool is None:
+        return
+    was, now = (
+        json.loads(p.note(names.VERIFICATION_FAILED) or "{}") for p in (state.pool, new.pool)
+    )
+    down = {app_of(pod.obj) for pod in unready(state)}
+    if now and not was:
+        fails = bool(down) or not all(map(ready, state.nodes))
+        evidence = len(down) > 1 or (state.unproven and fails)
+        expect(holds=evidence, promise="halt: began without evidence against the new nodes")
+    if was and not now:
+        running = {app_of(pod.obj) for pod in state.apps if is_ready(pod.obj)}
+        victims = {name for _, _, name, *_ in was["move"].get("workloads", ())}
+        expect(holds=victims <= running, promise="halt: ended while a workload was down")
+    if now.get("trial") not in {None, was.get("trial")}:
+        claim = find(state.claims, now["trial"])
+        broken = any(node_of(pod) == f"node-{now['trial']}" for pod in unready(state))
+        outdated = claim is not None and _condition(claim, "Drifted").get("status") == "True"
+        expect(holds=broken and outdated, promise="halt: a trial of a healthy or current node")
+
+
+def patched(state: State, host: Thing) -> None:
+    """Judge a Node that a sync has just patched."""
+    busy = any(node_of(pod) == host.name for pod in state.jobs)
+    if busy and host.note(names.CLOSED_AT) is not None:
+        protected = host.note(names.DO_NOT_DISRUPT) == names.TRUE
+        expect(holds=protected, promise="jobs: Karpenter may consolidate a closed node")
 
 
 def without_recovered(state: State, node: str) -> frozenset[tuple[str, str]]:
@@ -106,7 +160,9 @@ def left(state: State) -> list[str]:
         return []
     found = [key for key in pool.notes if key.endswith(RECORDS)]
     healthy = all(is_ready(pod.obj) for pod in state.apps) and all(map(ready, state.nodes))
-    if is_halted(pool) and healthy and state.policy is not None:
+    # Pods that have left the NodePool say nothing about its nodes.
+    here = all(node_of(pod) != ELSEWHERE for pod in state.apps)
+    if is_halted(pool) and healthy and here and state.policy is not None:
         found.append("a halt, although every Pod and Node is Ready")
     return found
 
@@ -122,10 +178,6 @@ def _ready_at(pod: Thing) -> str | None:
 
 def _replicas(state: State, pod: Thing) -> list[Thing]:
     return [other for other in state.apps if app_of(other.obj) == app_of(pod.obj)]
-
-
-def _is_degraded(state: State, pod: Thing) -> bool:
-    return not all(is_ready(other.obj) for other in _replicas(state, pod))
 
 
 def _is_recovering(state: State, name: str) -> bool:

@@ -112,6 +112,10 @@ class State(NamedTuple):
     """The Pods whose health can change. See :mod:`tests.search.apps`."""
     moved: frozenset[tuple[str, str]] = frozenset()
     """The lane and the name of each Pod that a rotation has evicted, unless its verification failed."""
+    unproven: bool = False
+    """Whether a rotation has moved Pods onto a revision that may not have been proven."""
+    jobs: tuple[Thing, ...] = ()
+    """The Pods of Jobs that have not finished."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

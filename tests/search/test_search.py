@@ -36,11 +36,16 @@ DISTURBANCES = {
     "two successors": 0, "two lanes, one workload": 1, "two lanes": 0,
     "a lane awaits recovery": 1, "drift": 1, "the last chance": 1, "a degraded workload": 1,
     "a verification times out": 0, "two lanes, a new image": 0,
+    "a Job is running": 1, "a blocker that may end": 1, "a lasting blocker": 1,
+    "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 0,
+    "a workload is broken": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     # With two disturbances, these three beginnings take nine tenths of the time.
     DISTURBANCES |= {"idle": 1, "failed": 1, "running": 1}
+    # These two differ little from "the last chance" and "a lane awaits recovery".
+    DISTURBANCES |= {"a lasting blocker": 0, "a workload is broken": 0}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
@@ -136,6 +141,7 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("a degraded workload", ["old"]),
         ("the last chance", ["old"]),
         ("drift", ["old"]),
+        ("a Job is running", ["old"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
@@ -145,11 +151,36 @@ def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: l
 
 
 def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded() -> None:
-    for name, is_drained in (("the last chance", True), ("a degraded workload", False)):
+    for name, is_drained in (
+        ("the last chance", True),
+        ("a degraded workload", False),
+        ("a lasting blocker", True),
+        ("a blocker that may end", False),
+    ):
         state = _named(name).state
         for _ in range(3):
             state = whole_pass(state)
         assert bool(state.ours) is is_drained
+
+
+@pytest.mark.parametrize(
+    ("name", "anchors"),
+    [
+        ("a lane awaits recovery", []),
+        ("a workload is broken", ["third"]),
+        ("a workload is slow", ["third"]),
+        ("a drain only waits", ["old", "third"]),
+        ("the trial of a halt", ["new"]),
+    ],
+)
+def test_which_nodes_are_rotated_while_no_pod_moves_or_starts(
+    name: str, anchors: list[str]
+) -> None:
+    state = _named(name).state
+    for _ in range(5):
+        state = whole_pass(state)
+    assert state.pool is not None
+    assert [lane.anchor for lane in state.pool.value.active_lanes] == anchors
 
 
 def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> None:

@@ -16,13 +16,15 @@ import pytest
 from hooks import names
 from hooks.cluster import apply
 from hooks.rotation import context, reconcile
-from hooks.rotation.checks import guards, pool_checks, pre_delete
+from hooks.rotation.checks import guards, hazards, pool_checks, pre_delete
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, placeholder, verify
+from hooks.rotation.steps import finish, halt, placeholder, setbacks, verify, waiting
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -154,7 +156,29 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     "drift: deleted a node": ("drift", ((guards, "is_due", _yes),)),
     "L1: left at rest: noderotation.io/verifying": (
         "a lane awaits recovery",
-        ((verify, "_deadline", lambda *_: FAR_FUTURE),),
+        ((verify, "recovery_deadline", lambda *_: FAR_FUTURE),),
+    ),
+    "halt: began without evidence": ("a workload is broken", ((setbacks, "_any_unrelated", _yes),)),
+    "halt: ended while a workload was down": (
+        "the trial of a halt",
+        ((halt, "_evidence_of_recovery", lambda *_: "the template has changed"),),
+    ),
+    "halt: a trial of a healthy or current node": (
+        "a verification times out",
+        ((halt, "_choose_trial", lambda *_: "new"),),
+    ),
+    "health: forced a blocker that may end": (
+        "a blocker that may end",
+        ((hazards, "outlook_of_shortage", lambda *_: LASTING),),
+    ),
+    "S5: two nodes of one workload": (
+        "a drain only waits",
+        ((waiting, "workloads_on", lambda *_: frozenset({"00000000"})),),
+    ),
+    "jobs: drained a Job": ("a Job is running", ((hazards, "awaited_pods", _no_hazards),)),
+    "jobs: Karpenter may consolidate": (
+        "a Job is running",
+        ((closed_nodes, "_protection", lambda *_, **__: {}),),
     ),
 }
 """For each promise of workload safety, a beginning and the faults with which the promise must break."""

@@ -54,8 +54,8 @@ class Thing(Interned):
         self.uid: str = meta["uid"]
         self.deleting = "deletionTimestamp" in meta
         """Whether it is on its way out."""
-        self.labelled = names.SURGE_FOR in meta.get("labels", {})
-        """Whether a Node is related to the pool: it carries our label."""
+        self.labelled = not {names.SURGE_FOR, names.CLOSED}.isdisjoint(meta.get("labels", {}))
+        """Whether a Node is related to the pool: it carries one of our labels."""
         self.value: Any = READ[kind](self.obj)
 
     def copy(self) -> Json:

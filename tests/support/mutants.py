@@ -167,10 +167,8 @@ MORE_MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/state/node_marks.py",
-                "    if node.do_not_disrupt != names.TRUE:\n"
-                "        annotations[names.DO_NOT_DISRUPT] = names.TRUE\n",
-                "    if node.do_not_disrupt != names.TRUE or not node.do_not_disrupt_owned:\n"
-                "        annotations[names.DO_NOT_DISRUPT] = names.TRUE\n",
+                "if wanted and node.do_not_disrupt != names.TRUE:",
+                "if wanted and (node.do_not_disrupt != names.TRUE or not node.do_not_disrupt_owned):",
             ),
         ),
     ),

@@ -30,8 +30,17 @@ from tests.support.happenings import (
 from tests.support.journeys import NO_DELETE
 from tests.support.live import CLAIM, NODE
 from tests.support.mishaps import Journey, Run
-from tests.support.workloads import give_old_image, replica, set_drifted, with_replicas
-from tests.support.world import YOUNG, World, node, nodeclaim, policy
+from tests.support.stage import Stage
+from tests.support.surroundings import edit_template, later
+from tests.support.workloads import (
+    give_old_image,
+    protected,
+    replica,
+    set_drifted,
+    set_ready,
+    with_replicas,
+)
+from tests.support.world import DUE, YOUNG, World, node, nodeclaim, policy
 
 LATER: Final = "2026-11-16T21:00:00Z"
 """A NodeClaim that was created at this time is due, but after the NodeClaim ``old``."""
@@ -65,9 +74,36 @@ def two_nodes() -> World:
     return _with_second_node(one_node())
 
 
+def unproven(world: World) -> World:
+    """Return the world with another image on all nodes but the successor, so that a rotation is a canary."""
+    give_old_image(*(claim for claim in world.claims if claim["metadata"]["name"] != "new"))
+    return world
+
+
+def one_canary() -> World:
+    """Return a world in which the successor of the only due node is up, and has a new image."""
+    return unproven(one_node())
+
+
 def two_lanes() -> World:
-    """Return a world in which the second node can start beside the first."""
-    return _with_second_node(_verified(scene.running(), parallelism=2))
+    """Return a world in which the second node can start beside the first, which runs two workloads."""
+    world = _with_second_node(_verified(scene.running(), parallelism=2))
+    world.pods.append(replica("mail", "old"))
+    return world
+
+
+def slow_starter() -> World:
+    """Return a world with two nodes and one lane. The first node's Pod needed ten minutes to start."""
+    world = two_nodes()
+    set_ready(scene.named(world.pods, "web-of-old"), later(DUE, 600))
+    return world
+
+
+def long_drain(world: World) -> World:
+    """Return the world with a Pod of ``db`` on the NodeClaim ``old``, whose drain may take an hour."""
+    world.claims[0]["spec"]["terminationGracePeriod"] = "1h"
+    world.pods.append(replica("db", "old"))
+    return world
 
 
 def new_image() -> World:
@@ -79,14 +115,24 @@ def new_image() -> World:
 
 def tolerant() -> World:
     """Return a world whose NodePool is halted only by a second failure."""
-    return _with_second_node(_verified(scene.running(), safety=TIMES | {"failureThreshold": 2}))
+    safety = TIMES | {"failureThreshold": 2}
+    return unproven(_with_second_node(_verified(scene.running(), safety=safety)))
 
 
 def protected_and_late() -> World:
     """Return a world in which a Pod has ``do-not-disrupt``, and its node expires in ten minutes."""
     world = _verified(scene.idle())
     world.claims[0] = nodeclaim("old", created="2026-11-15T20:10:00Z")
-    world.pods[-1]["metadata"]["annotations"] = {names.DO_NOT_DISRUPT: names.TRUE}
+    protected(world.pods[-1])
+    return world
+
+
+def last_window(protection: str) -> World:
+    """Return a world with a protected Pod, whose node's last window ends 10 hours before the node expires."""
+    world = _verified(scene.idle())
+    world.policies[0]["spec"]["maintenanceWindows"][0]["end"] = "20:10"
+    world.claims[0] = nodeclaim("old", created="2026-11-16T06:10:00Z")
+    protected(world.pods[-1], protection)
     return world
 
 
@@ -95,7 +141,7 @@ def protected_queue() -> World:
     world = _with_second_node(protected_and_late())
     world.claims[0] = nodeclaim("old", created="2026-11-15T20:20:00Z")
     world.claims[-1] = nodeclaim("other", created="2026-11-15T20:20:30Z")
-    world.pods[-1]["metadata"]["annotations"] = {names.DO_NOT_DISRUPT: names.TRUE}
+    protected(world.pods[-1])
     return world
 
 
@@ -113,6 +159,16 @@ VERIFYING: Final = has(names.VERIFYING)
 HALT_IS_REPORTED: Final = announced(names.ROTATION_HALTED)
 
 
+def is_verified(stage: Stage) -> bool:
+    """Return whether the first lane awaits no workload."""
+    return '"workloads"' not in stage.notes().get(names.VERIFYING, "")
+
+
+def has_no_trial(stage: Stage) -> bool:
+    """Return whether the NodePool's halt names no trial."""
+    return '"trial"' not in stage.notes()[names.VERIFICATION_FAILED]
+
+
 def pods_start(*, wanted: bool) -> Callable[[Run], None]:
     """Return the change after which the Pods that a drain has moved become Ready, or never do."""
 
@@ -120,6 +176,38 @@ def pods_start(*, wanted: bool) -> Callable[[Run], None]:
         run.around.pods_start = wanted
 
     return change
+
+
+def failing(*apps: str) -> Callable[[Run], None]:
+    """Return the change after which only the moved Pods of these ReplicaSets do not become Ready."""
+
+    def change(run: Run) -> None:
+        run.around.failing = frozenset(apps)
+
+    return change
+
+
+def blocked(*apps: str) -> Callable[[Run], None]:
+    """Return the change after which a drain evicts all Pods but those of these ReplicaSets."""
+
+    def change(run: Run) -> None:
+        run.around.blocked = frozenset(apps)
+
+    return change
+
+
+def rotated(claim: str) -> Callable[[Stage], bool]:
+    """Return the condition that the NodeClaim's rotation has completed, and that no lane records it."""
+    return lambda stage: (
+        any(
+            event["reason"] == COMPLETED and f"NodeClaim {claim} " in str(event["note"])
+            for event in stage.events.values()
+        )
+        and not any(
+            value == claim or (key.endswith(names.VERIFYING) and f'"claim":"{claim}"' in value)
+            for key, value in stage.notes().items()
+        )
+    )
 
 
 def successor_is(status: str) -> Callable[[Run], None]:
@@ -141,9 +229,8 @@ def resume(run: Run) -> None:
 
 
 def change_template(run: Run) -> None:
-    """Change the hash that Karpenter computes from the NodePool's template."""
-    run.cluster.notes()[names.NODEPOOL_HASH_ANNOTATION] = "changed"
-    run.cluster.touch(run.cluster.pool)
+    """Edit the NodePool's template."""
+    edit_template(run.cluster)
 
 
 def end_drift(run: Run) -> None:
@@ -167,9 +254,10 @@ FAILED, HALTED, RESUMED = (
     names.ROTATION_HALTED,
     names.ROTATION_RESUMED,
 )
+BROKEN, WAITS = names.WORKLOAD_NOT_RECOVERED, names.ROTATION_WAITING
 OUTCOMES: Final = frozenset(
     {COMPLETED, POSTPONED, FAILED, HALTED, RESUMED}
-    | {names.LAST_CHANCE_TAKEN, names.WORKLOAD_NOT_RECOVERED}
+    | {names.LAST_CHANCE_TAKEN, BROKEN, WAITS}
     | {Reason.DRIFT_LOOP, Reason.ROTATION_FAILED, Reason.ROTATION_EXPIRED}
 )
 """The reasons of the Events by which the course of a journey is compared."""
@@ -177,23 +265,63 @@ OUTCOMES: Final = frozenset(
 SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
     Journey(
         "the halt ends when the workloads recover",
-        one_node,
+        one_canary,
         (*BREAK_PODS, *on(HALT_IS_REPORTED, pods_start(wanted=True))),
     ): (COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
-        "the halt ends when the template changes",
-        one_node,
-        (*BREAK_PODS, *on(HALT_IS_REPORTED, change_template, suspend)),
-    ): (COMPLETED, FAILED, HALTED, RESUMED),
+        "the first trial fails, and the second ends the halt",
+        one_canary,
+        (
+            *BREAK_PODS,
+            *on(HALT_IS_REPORTED, change_template),
+            *on(rotated("new"), wait(2)),
+            *on(has_no_trial, change_template),
+            *on(rotated("new-1"), pods_start(wanted=True)),
+        ),
+    ): (COMPLETED, FAILED, HALTED, COMPLETED, COMPLETED, RESUMED),
+    Journey(
+        "one broken workload does not stop the next node",
+        two_nodes,
+        (*on(always, failing("web")), *on(rotated("other"), failing())),
+    ): (COMPLETED, BROKEN, COMPLETED),
+    Journey(
+        "the second broken workload halts",
+        two_nodes,
+        (*BREAK_PODS, *on(HALT_IS_REPORTED, pods_start(wanted=True))),
+    ): (COMPLETED, BROKEN, COMPLETED, FAILED, HALTED, RESUMED),
+    Journey(
+        "a slow workload frees its lane",
+        slow_starter,
+        (*on(always, failing("web")), *on(rotated("other"), failing())),
+    ): (COMPLETED, WAITS, COMPLETED),
+    Journey(
+        "a blocked drain frees its lane",
+        lambda: long_drain(two_nodes()),
+        (*on(always, blocked("db")), *on(rotated("other"), blocked())),
+    ): (WAITS, COMPLETED, COMPLETED),
+    Journey(
+        "the blocked drain of a canary halts",
+        lambda: long_drain(one_canary()),
+        (
+            *on(always, blocked("db"), failing("web")),
+            *on(HALT_IS_REPORTED, blocked()),
+            *on(rotated("old"), failing()),
+        ),
+    ): (WAITS, FAILED, HALTED, COMPLETED, RESUMED),
+    Journey("a lasting blocker is forced in the last window", lambda: last_window(names.TRUE)): (
+        names.LAST_CHANCE_TAKEN,
+        COMPLETED,
+    ),
+    Journey("a blocker that ends before the expiry is not forced", lambda: last_window("316h")): (),
     Journey(
         "the successor turns NotReady and Ready again",
-        one_node,
+        one_canary,
         (*on(VERIFYING, successor_is("False")), *on(HALT_IS_REPORTED, successor_is("True"))),
     ): (COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
         "the second failure reaches the threshold",
         tolerant,
-        (*BREAK_PODS, *on(HALT_IS_REPORTED, resume)),
+        (*BREAK_PODS, *on(HALT_IS_REPORTED, resume, pods_start(wanted=True))),
     ): (COMPLETED, FAILED, COMPLETED, FAILED, HALTED),
     Journey(
         "the halt rolls a surge back, and the user resumes",
@@ -208,7 +336,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
     Journey(
         "the queue causes a last chance",
         protected_queue,
-        (*on(VERIFYING, suspend), *on(has(names.LAST_VERIFIED), wait(16))),
+        (*on(VERIFYING, suspend), *on(is_verified, wait(16))),
     ): (names.LAST_CHANCE_TAKEN, COMPLETED),
     Journey("the last chance, with a crash before the delete", protected_and_late, (NO_DELETE,)): (
         names.LAST_CHANCE_TAKEN,

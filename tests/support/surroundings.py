@@ -14,7 +14,7 @@ from hooks import names
 from tests.support.live import CLAIM, NODE, POD, POOL, Json
 from tests.support.metamodel import PREFIX
 from tests.support.stage import Stage
-from tests.support.workloads import app_of, is_ready, set_drifted, set_ready
+from tests.support.workloads import app_of, is_ready, recreate, set_drifted, set_ready
 from tests.support.world import node, nodeclaim
 
 
@@ -31,6 +31,10 @@ class Surroundings:
         self.drains = True
         self.pods_start = True
         """Whether the Pods that a drain has moved become Ready."""
+        self.failing: frozenset[str] = frozenset()
+        """The ReplicaSets whose moved Pods do not become Ready, even if the others do."""
+        self.blocked: frozenset[str] = frozenset()
+        """The ReplicaSets whose Pods a drain cannot evict."""
         self.born_drifted = False
         """Whether a new NodeClaim is Drifted from its creation."""
         self.pull_state: Json | None = {"running": {}}
@@ -130,6 +134,8 @@ class Surroundings:
         # Later than the attempt began, which may have been in this very second.
         now = later(self.cluster.now, 1)
         claim = nodeclaim(name, created=now)
+        template = names.NODEPOOL_HASH_ANNOTATION
+        self.cluster.notes(claim)[template] = self.cluster.notes()[template]
         set_drifted(claim, now if self.born_drifted else None)
         host = node(name, created=now, ready=self.ready)
         for kind, key, thing in ((CLAIM, name, claim), (NODE, f"node-{name}", host)):
@@ -160,26 +166,27 @@ class Surroundings:
 
     def move(self, where: str) -> bool:
         """The Pods of a Node go where there is room, or are made anew elsewhere."""
-        moving = self._living(where)
+        moving = [pod for pod in self._living(where) if app_of(pod) not in self.blocked]
         for pod in moving:
             if pod["metadata"]["namespace"] == names.NAMESPACE:
                 self.cluster.remove_pod(PREFIX + pod["metadata"]["name"])
             else:
                 pod["spec"]["nodeName"] = next(iter(self._free()), "node-young")
                 if app_of(pod):
-                    set_ready(pod, None)
+                    recreate(pod, pod["spec"]["nodeName"], self.cluster.now)
                 self.cluster.touch(pod)
         return bool(moving)
 
     def _start(self) -> bool:
         """Make a moved Pod Ready, ten seconds after the NodePool's latest rotation has ended."""
         notes, pods = self.cluster.notes(), self.cluster.objects[POD].values()
-        pod = next((pod for pod in pods if app_of(pod) and not is_ready(pod)), None)
+        able = (pod for pod in pods if app_of(pod) not in {None, *self.failing})
+        pod = next((pod for pod in able if not is_ready(pod)), None)
         if pod is None or not self.pods_start:
             return False
         ends = [later(at, 10) for key, at in notes.items() if key.endswith(names.LAST_ROTATION_AT)]
         draining = any(key.endswith(names.ACTIVE_ROTATION_STATE) for key in notes)
-        if draining or self.cluster.now < max(ends, default=""):
+        if (draining and not self.blocked) or self.cluster.now < max(ends, default=""):
             return False
         set_ready(pod, self.cluster.now)
         self.cluster.touch(pod)
@@ -201,6 +208,15 @@ def later(now: str, seconds: float) -> str:
     """So many whole seconds after a stamp, at least one."""
     moment = datetime.fromisoformat(now) + timedelta(seconds=max(int(seconds), 1))
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def edit_template(cluster: Stage) -> None:
+    """Change the NodePool's template hash, and mark every NodeClaim as Drifted, as Karpenter does."""
+    cluster.notes()[names.NODEPOOL_HASH_ANNOTATION] += "1"
+    cluster.touch(cluster.pool)
+    for claim in cluster.objects[CLAIM].values():
+        set_drifted(claim, cluster.now)
+        cluster.touch(claim)
 
 
 def vanish(cluster: Stage, name: str) -> None:

@@ -11,6 +11,7 @@ from typing import Final
 
 from typing_extensions import override
 
+from hooks import names
 from tests.support.live import Json
 from tests.support.world import DUE, World, workload
 
@@ -30,6 +31,20 @@ def set_ready(pod: Json, since: str | None) -> None:
     """Make the Pod Ready from the time ``since``. For None, make it a Pod that has never been Ready."""
     status = {"status": "True", "lastTransitionTime": since} if since else {"status": "False"}
     pod["status"]["conditions"] = [{"type": "Ready", **status}]
+
+
+def recreate(pod: Json, node: str, now: str) -> None:
+    """Turn an evicted Pod into its replacement on ``node``, which has the same name and is not Ready yet."""
+    pod["spec"]["nodeName"] = node
+    pod["metadata"]["creationTimestamp"] = now
+    set_ready(pod, None)
+
+
+def protected(pod: Json, value: str = names.TRUE) -> Json:
+    """Give the Pod the annotation ``do-not-disrupt``, and return the Pod."""
+    pod["metadata"]["annotations"] = {names.DO_NOT_DISRUPT: value}
+    pod["status"]["startTime"] = DUE
+    return pod
 
 
 def app_of(pod: Json) -> str | None:
