@@ -52,7 +52,7 @@ CAN = {
     "abort-fallback": {CLAIM, UNFREEZE, EVENT, UPDATE},
     "resume-delete": {FREEZE, CANDIDATE, UPDATE, REMOVE},
     "step-back": {CLAIM, UPDATE, REMOVE},
-    "draining": {FREEZE, UPDATE, REMOVE, TELL + Reason.DRAIN_STUCK},
+    "draining": {FREEZE, EVENT, UPDATE, REMOVE, TELL + Reason.DRAIN_STUCK},
     "completed": {UNFREEZE, EVENT, UPDATE, REMOVE},
     "vanished": {UNFREEZE, EVENT, UPDATE, REMOVE},
     "deleted-by-others": {UNFREEZE, EVENT, CLAIM, UPDATE, REMOVE},

@@ -199,11 +199,11 @@ def draining(rotation: Rotation) -> Decision:
         Step.DRAINING,
         Reason.DRAIN_STUCK if stuck else Reason.DRAINING,
         claim=claim.name,
-        writes=_label_successor(rotation),
+        writes=(*_label_successor(rotation), *wait.writes),
         annotations={**decided, **wait.annotations},
         resync_after=min(next_sync, wait.resync_after),
         reports=lines,
-        events=(*events, *wait.events),
+        events=events,
     )
 
 

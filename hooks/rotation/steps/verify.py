@@ -297,7 +297,7 @@ class _Verification:
         )
         event = move_event(view.pool, move, names.ROTATION_WAITING, note, view.now)
         changes = {self._key: to_annotation(replace(move, waiting=True))}
-        return Review(Upkeep(changes, events=(event,)))
+        return Review(Upkeep(changes, writes=(event,)))
 
     def _wait_for(self, workload: Workload) -> Review:
         move = self._move

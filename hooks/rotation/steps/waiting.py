@@ -81,7 +81,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
         f" {describe_blockers(reader, claim.node_name, now)}."
     )
     event = attempt_event(rotation.pool, claim, names.ROTATION_WAITING, note, now)
-    return Upkeep({names.WAITING: ",".join(sorted(reserved))}, events=(event,))
+    return Upkeep({names.WAITING: ",".join(sorted(reserved))}, writes=(event,))
 
 
 def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
