@@ -7,15 +7,19 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from tests.support.live import POOL
+from tests.support.live import POD, POOL
 
 _AUTO_MODE: Final = {"group": "eks.amazonaws.com", "kind": "NodeClass", "name": "default"}
 CAUSES: Final[dict[str, dict[str, Any]]] = {
     "0.1.0: a-claims-own-lifetime-counts": {
         POOL: {"api": {"spec": {"template": {"spec": {"nodeClassRef": _AUTO_MODE}}}}}
     },
+    # The tests of 0.3.0 moved a Pod without recreating it. Only a moved Pod's recovery ends a halt.
+    "0.3.0: halt, sync 27": {
+        POD: {"default/web-of-old": {"metadata": {"creationTimestamp": "2026-11-29T20:00:03Z"}}}
+    },
 }
-"""It warned without cause: what the cluster must have for the warning to be true."""
+"""It reported something without cause: what the cluster must have for the report to be true."""
 
 COURSES: Final = {
     "0.1.0: frozen and thawed, pass 5, 53": "over",

@@ -176,7 +176,7 @@ class Run:
         self._happen()
         self.around.act()
         moved = self._version() != before
-        self.calm = 0 if moved or strike or back < QUIET else self.calm + 1
+        self.calm = 0 if moved or back < QUIET else self.calm + 1
         self.cluster.now = later(self.cluster.now, 1 if moved else back)
 
     def to_the_end(self) -> None:

@@ -304,6 +304,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         lambda: long_drain(one_canary()),
         (
             *on(always, blocked("db"), failing("web")),
+            *on(has(names.WAITING), wait(1)),
             *on(HALT_IS_REPORTED, blocked()),
             *on(rotated("old"), failing()),
         ),
