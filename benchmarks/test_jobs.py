@@ -58,7 +58,10 @@ def test_no_job_that_is_shorter_than_close_before_is_killed() -> None:
             HookServer(plane, installation) as others,
         ):
             outcomes = []
-            for name, spec in (("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}), ("kills", {"jobs": {"enabled": False}})):
+            for name, spec in (
+                ("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}),
+                ("kills", {"jobs": {"enabled": False}}),
+            ):
                 with installation.hooks(pools=name):
                     stage = RealStage(name, plane, history, others, crowded=True)
                     outcomes.append(rotate(stage, **spec))

@@ -42,6 +42,7 @@ PATHS = {
     "DaemonSet": "/apis/apps/v1/daemonsets",
     "ReplicaSet": "/apis/apps/v1/replicasets",
     "Job": "/apis/batch/v1/jobs",
+    "HorizontalPodAutoscaler": "/apis/autoscaling/v2/horizontalpodautoscalers",
     "EndpointSlice": "/apis/discovery.k8s.io/v1/endpointslices",
     "Service": "/api/v1/services",
     "PersistentVolume": "/api/v1/persistentvolumes",

@@ -1,7 +1,7 @@
 """Acts as the kubelet of Pods whose readiness depends on their Node.
 
 A KWOK stage sees only the Pod, so it cannot simulate a bad node image. This kubelet reads the same Node
-annotation as the kubelets of the embedded cluster.
+annotations as the kubelets of the embedded cluster.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
 
-from simulator.cluster.controllers import kubelets
+from simulator.cluster.controllers import kubelets, podstatus
+from simulator.cluster.controllers.images import failed_pulls
 from simulator.verdict.queries import annotation, is_leaving
 from tests.e2e.api import Api, Object
 from tests.scenarios.faults import PROBED
-from tests.scenarios.policies import stamp
 
 _PERIOD = 0.5
 """The seconds between two searches for new Pods."""
@@ -44,10 +44,13 @@ def probing(api: Api, pool: str) -> Iterator[None]:
 
 
 def _start(api: Api, pod: Object) -> None:
-    """Report the Pod as Running, and as Ready unless its Node has a bad image."""
-    is_bad = annotation(api.get("Node", pod["spec"]["nodeName"]), kubelets.READY_AFTER) == "never"
-    now = stamp(datetime.now(UTC))
-    ready = {"type": "Ready", "status": str(not is_bad), "lastTransitionTime": now}
-    conditions = [*pod["status"].get("conditions", ()), ready]
-    status = {"status": {"phase": "Running", "startTime": now, "conditions": conditions}}
+    """Report a failed pull, or report the Pod as Running, and as Ready unless its Node has a bad image."""
+    node, now = api.get("Node", pod["spec"]["nodeName"]), datetime.now(UTC)
+    if "containerStatuses" not in pod["status"]:
+        podstatus.created(pod, node, now)
+    if failed := failed_pulls(pod, node):
+        podstatus.cannot_pull(pod, failed)
+    else:
+        podstatus.running(pod, now, is_ready=annotation(node, kubelets.READY_AFTER) != "never")
+    status = {"status": pod["status"]}
     api.patch("Pod", pod["metadata"]["name"], status, pod["metadata"]["namespace"], "status")

@@ -225,7 +225,7 @@ class RealStage:
 
     def remove_objects(self) -> None:
         """Delete the scenario's workloads, policies and NodePools, with or without a hook server."""
-        workloads = (*WORKLOADS, "ReplicaSet", "Job")
+        workloads = (*WORKLOADS, "ReplicaSet", "Job", "HorizontalPodAutoscaler")
         for kind in (*workloads, "PodDisruptionBudget", "RotationPolicy", "NodePool"):
             for one in self.api.find(kind):
                 metadata = one["metadata"]

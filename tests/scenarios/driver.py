@@ -153,10 +153,13 @@ class RotationDriver(Steps):
         self.catch_up()
 
     def is_at_rest(self) -> bool:
-        """Whether there is no anchor, verification, mark or placeholder, and the world is as it should be."""
+        """Return whether the pool is idle, and the world is as it should be."""
+        return self.is_idle() and self.world.is_settled()
+
+    def is_idle(self) -> bool:
+        """Return whether there is no anchor, verification, mark or placeholder."""
         idle = self.unanchored() and not verified_claims(self.world.pool())
-        quiet = idle and self.no_placeholder() and not self.world.has_marked_node()
-        return quiet and self.world.is_settled()
+        return idle and self.no_placeholder() and not self.world.has_marked_node()
 
     def catch_up(self) -> None:
         """Wait until the history has all that is there now."""

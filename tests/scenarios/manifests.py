@@ -43,6 +43,7 @@ class Shape:
     limits: Mapping[str, str] = field(default_factory=dict)
     extra: Mapping[str, str] = field(default_factory=dict)
     pod_annotations: Mapping[str, str] = field(default_factory=dict)
+    node_annotations: Mapping[str, str] = field(default_factory=dict)
     allowed: Mapping[str, Sequence[str]] = field(default_factory=dict)
     wishes: Object = field(default_factory=dict)
 
@@ -100,7 +101,8 @@ def _template(name: str, shape: Shape) -> Object:
     }
     if shape.grace is not None:
         spec["terminationGracePeriod"] = shape.grace
-    return {"metadata": {"labels": {"pool": name}}, "spec": spec}
+    annotations = {"annotations": dict(shape.node_annotations)} if shape.node_annotations else {}
+    return {"metadata": {"labels": {"pool": name}, **annotations}, "spec": spec}
 
 
 def _in(key: str, *values: str) -> Object:

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 from simulator.cluster.objects import name_of
 from simulator.cluster.scheduling.placement import Snapshot, refusal
-from simulator.cluster.scheduling.snapshot import node_name_of
+from simulator.cluster.scheduling.snapshot import is_finished, node_name_of
 from simulator.verdict.case import Case
 from simulator.verdict.queries import SURGE_FOR, host_of, is_leaving, label, node_of
 from tests.scenarios.stage import Object
 
 
 def successor_usable(case: Case) -> list[str]:
-    """When a candidate is deleted, all of its Pods could run on the placeholder's host."""
+    """When a candidate is deleted, all of its unfinished Pods could run on the placeholder's host."""
     found: list[str] = []
     for moment in case.deletes():
         world, claim = moment.world, moment.change
@@ -21,7 +21,11 @@ def successor_usable(case: Case) -> list[str]:
         if host is None:
             continue
         old = node_of(claim.object)
-        pods = [pod for pod in world["Pod"].values() if not label(pod, SURGE_FOR)]
+        pods = [
+            pod
+            for pod in world["Pod"].values()
+            if not label(pod, SURGE_FOR) and not is_finished(pod)
+        ]
         movers = [p for p in pods if node_name_of(p) == old and is_work(p) and not is_leaving(p)]
         snapshot = Snapshot.of(world["Node"].values(), (p for p in pods if node_name_of(p) != old))
         found += [

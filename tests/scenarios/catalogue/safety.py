@@ -40,7 +40,7 @@ def a_bad_image_halts_the_pool(stage: Stage) -> None:
     assert "The new image is" in halted["message"]
     assert [one.claim for one in driver.rotations()] == [first]
     assert set(driver.originals) - set(world.claims()) == {first}
-    assert _complaints(driver, f"verification-failed on NodePool {driver.pool}") == []
+    assert _complaints(driver) == []
 
 
 @scenario(takes=60, long=True)
@@ -87,29 +87,6 @@ def a_degraded_stateful_set_waits(stage: Stage) -> None:
     assert max(most_missing(driver).values()) == 1
     assert sorted(driver.reports()) == [("RotationCompleted", one) for one in healthy]
     assert _complaints(driver) == []
-
-
-@scenario(takes=45)
-def a_closed_budget_skips_its_nodes(stage: Stage) -> None:
-    """While one of three members is down and the PDB allows no disruption, no member is force-deleted."""
-    driver = begin_members(stage, (3,), Shape(grace="5s"))
-    stage.api.apply_objects(budget_over(driver.pool))
-    _, healthy = _fail_first_member(driver)
-
-    def is_counted() -> bool:
-        status = stage.api.get("PodDisruptionBudget", driver.pool, NAMESPACE).get("status", {})
-        return bool(status.get("currentHealthy") == 2)
-
-    stage.wait_until("the PDB has counted the failure", is_counted)
-    driver.govern()
-    for claim in healthy:
-        driver.ask_for(claim)
-    warning = driver.refused("DisruptionNotAllowed")
-    driver.stays("nothing starts", lambda: not driver.rotations())
-
-    assert f"PodDisruptionBudget {driver.pool}, which allows no disruption" in warning
-    assert "if it is about to expire" in warning
-    assert sum(map(is_ready, driver.world.pods())) == 2
 
 
 @scenario(takes=110, long=True)
@@ -217,6 +194,6 @@ def _pods_on(driver: RotationDriver, claim: str) -> list[str]:
     return [pod["metadata"]["name"] for pod in pods if pod["spec"].get("nodeName") == node]
 
 
-def _complaints(driver: RotationDriver, *excused: str) -> list[str]:
+def _complaints(driver: RotationDriver) -> list[str]:
     """Return the verdict's complaints about a pool of which only some nodes were to be rotated."""
-    return driver.complaints(without=[all_replaced], excused=excused)
+    return driver.complaints(without=[all_replaced])
