@@ -113,7 +113,7 @@ spec:
                   type: string
                   maxLength: 253
                   description: >-
-                    Why the attempt started: Age, Drift, Requested or Ahead. Without an attempt, why the node
+                    Why the attempt started: Age, Drift, Requested, Ahead or Trial. Without an attempt, why the node
                     was deleted, such as Underutilized.
                 message:
                   type: string
@@ -529,6 +529,49 @@ spec:
                         type: string
                         maxLength: 253
                         description: NotGoverned or NotWritten.
+                incidents:
+                  type: array
+                  maxItems: 100
+                  description: The latest failed verifications and halts, oldest first.
+                  items:
+                    type: object
+                    description: One failed verification or one halt.
+                    required: [type, at, nodeClaim]
+                    properties:
+                      type:
+                        type: string
+                        maxLength: 253
+                        description: VerificationFailed or Halted.
+                      at:
+                        type: string
+                        format: date-time
+                        description: >-
+                          When the failure was found. If only a workload broke, without evidence against the
+                          new nodes, this is the start of the rotation.
+                      nodeClaim:
+                        type: string
+                        maxLength: 253
+                        description: The old NodeClaim of the rotation that failed verification.
+                      message:
+                        type: string
+                        maxLength: 1024
+                        description: What failed, with the cause that Kubernetes gave.
+                      workloads:
+                        type: array
+                        maxItems: 10
+                        description: The first workloads that did not recover.
+                        items:
+                          type: string
+                          maxLength: 1024
+                          description: The kind, namespace and name of a workload.
+                      resumedAt:
+                        type: string
+                        format: date-time
+                        description: When the hook server noticed that the halt had ended.
+                      resumeMessage:
+                        type: string
+                        maxLength: 1024
+                        description: Why the halt ended, if it ended by itself.
                 prunedBefore:
                   type: string
                   format: date-time

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 
 from forecast.history.age_causes import AgeCause, cause_of
 from forecast.history.archive import Archive
+from forecast.history.incidents import PoolIncident, incidents_of, summarize_incidents
 from forecast.history.node_ages import RUNNING, NodeAge, Verdict, node_ages
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import Period, format_age
@@ -39,6 +40,7 @@ class AgeReport:
     rows: Sequence[Row]
     unknowns: Sequence[Unknown]
     notes: Sequence[str]
+    incidents: Sequence[PoolIncident]
 
     @lazy
     def findings(self) -> list[Row]:
@@ -130,6 +132,8 @@ class AgeReport:
                     else ""
                 )
             )
+        for sentence in summarize_incidents(self.incidents):
+            yield f"{sentence} `noderotation history` has the details."
 
 
 def build_age_report(
@@ -167,4 +171,4 @@ def build_age_report(
     if saved_by is not None and saved_by > period.until:
         later = time_after_period(period, ages, saved_by)
         unknowns = [later, *unknowns] if later.can_hide(limit) else unknowns
-    return AgeReport(period, limit, pools, rows, unknowns, notes)
+    return AgeReport(period, limit, pools, rows, unknowns, notes, incidents_of(archive, period))

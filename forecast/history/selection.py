@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from forecast.history.archive import Archive
+from forecast.history.incidents import PoolIncident, incidents_of
 from forecast.history.node_ages import NodeAge, known_nodes, node_ages
 from forecast.history.period import Period
 from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
@@ -27,11 +28,12 @@ class Filters:
         return (
             (not self.outcomes or record.outcome in self.outcomes)
             and (not self.node or self.node in node_names(record.node))
-            and (
-                not self.workload
-                or any(self.workload in workload_names(each) for each in record.workloads)
-            )
+            and self.names_one_of(record.workloads)
         )
+
+    def names_one_of(self, workloads: Sequence[str]) -> bool:
+        """Return whether the wanted workload is among these, or no particular one is wanted."""
+        return not self.workload or any(self.workload in workload_names(each) for each in workloads)
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,7 @@ class History:
     """The nodes with the name that the user asked for. A Node's name can be used again."""
     unknowns: Sequence[Unknown]
     notes: Sequence[str]
+    incidents: Sequence[PoolIncident]
 
 
 def node_names(node: NodeFacts) -> tuple[str, ...]:
@@ -71,6 +74,7 @@ def select_history(
         if filters.node in node_names(age.node)
     ]
     selected = [record for record in archive.records if filters.selects(record)]
+    claims = {record.node.node_claim for record in selected}
     cut = sum(r.more_workloads > 0 and r.times.ended_at in period for r in archive.records)
     if filters.workload and cut:
         notes = [*notes, f"The list of workloads is incomplete in {counted(cut, 'record')}."]
@@ -89,4 +93,10 @@ def select_history(
             and (each.code != NO_POLICY or filters.pools)
         ],
         notes,
+        [
+            each
+            for each in incidents_of(archive, period)
+            if not (filters.node or filters.outcomes) or each.incident.node_claim in claims
+            if filters.names_one_of(each.incident.workloads)
+        ],
     )

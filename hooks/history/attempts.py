@@ -110,6 +110,8 @@ def attempt_of_move(move: Move) -> Attempt:
 
 
 def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
+    if pool.failures is not None and pool.failures.trial == claim.name:
+        return "Trial"
     if pool.lane_of(claim.name).for_drift == claim.name:
         return "Drift"
     if is_requested(pool, claim):

@@ -17,7 +17,16 @@ from hooks.history import attempts, endings, model, nodes
 from hooks.history.blockers import Blockers
 from hooks.history.coverage import SILENCE, Coverage
 from hooks.history.gaps import joined_gaps
-from hooks.history.model import Attempt, Gap, NodeInventory, Outcome, RotationRecord, TrackedNode
+from hooks.history.incidents import incidents_in, is_halt_over, merge_incidents
+from hooks.history.model import (
+    Attempt,
+    Gap,
+    Incident,
+    NodeInventory,
+    Outcome,
+    RotationRecord,
+    TrackedNode,
+)
 from hooks.history.records import records_of
 from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision, Step
@@ -51,6 +60,7 @@ class Ledger:
         self._recording_since: datetime | None = None
         self._gaps: list[Gap] = []
         self._open_gaps: dict[str, tuple[bool, datetime]] = {}
+        self._incidents: set[Incident] = set()
         self._blockers = Blockers()
         self._last: Observation | None = None
         self._claims: dict[str, Claim] = {}
@@ -87,6 +97,7 @@ class Ledger:
         for decision in decisions:
             self._follow(decision, obs, policy)
         self._note_absences(obs, policy, previous)
+        self._incidents.update(incidents_in(obs.pool, policy, decisions))
         self._blockers.note(obs, decisions, self._nodes)
         for cause, is_open in ((model.NOT_GOVERNED, not governed), (model.NOT_WRITTEN, is_full)):
             self._set_gap(cause, obs.now, is_open=is_open)
@@ -182,6 +193,24 @@ class Ledger:
                 or (node.attempts and nodes.ended_attempts(node, self._claims[uid], pool))
             )
         ]
+
+    def ended_halt(self, current: Pool | None = None) -> Incident | None:
+        """Return the halt that has no end yet, but is over according to ``current`` or the last sync."""
+        halts = (e for e in self._all_incidents() if e.type == model.HALTED and not e.resumed_at)
+        if self._last is None or (halt := next(halts, None)) is None:
+            return None
+        pool = current or self._last.pool
+        policy = resolve_governance(self._last.policies, pool.labels).policy
+        return halt if is_halt_over(pool, policy) else None
+
+    def confirm_resume(self, current: Pool | None, now: datetime) -> None:
+        """End the halt, unless the NodePool on the API server shows that the last request was stale."""
+        if halt := self.ended_halt(current):
+            self._incidents.add(replace(halt, resumed_at=max(now.replace(microsecond=0), halt.at)))
+
+    def _all_incidents(self) -> tuple[Incident, ...]:
+        stored = self.stored.incidents if self.stored else ()
+        return merge_incidents((*stored, *self._incidents)) if self._incidents else stored
 
     def has_attempts(self, uid: str) -> bool:
         """Return whether the node has attempts, whose end only the NodePool may show."""
@@ -300,12 +329,12 @@ class Ledger:
         if self._recording_since is None:
             return None
         old = self.stored or NodeInventory(self.pool, self._recording_since)
-        gaps = self._all_gaps(old)
+        gaps, incidents = self._all_gaps(old), self._all_incidents()
         pruned = max(filter(None, (old.pruned_before, self.pruned_before)), default=None)
         is_due = (
             self.stored is None
             or self.must_store_coverage
-            or (gaps, pruned) != (old.gaps, old.pruned_before)
+            or (gaps, pruned, incidents) != (old.gaps, old.pruned_before, old.incidents)
             or self._nodes.keys() != old.nodes.keys()
             or any(
                 node is not old.nodes[uid] and nodes.essence(node) != nodes.essence(old.nodes[uid])
@@ -328,6 +357,7 @@ class Ledger:
             observed=observed,
             gaps=gaps,
             pruned_before=pruned,
+            incidents=incidents,
         )
 
     def _all_gaps(self, old: NodeInventory) -> tuple[Gap, ...]:
@@ -350,3 +380,4 @@ class Ledger:
     def mark_stored(self, inventory: NodeInventory) -> None:
         """Remember that the inventory has been written."""
         self.stored, self.must_store_coverage, self._gaps = inventory, False, []
+        self._incidents.clear()

@@ -89,7 +89,7 @@ class RotationRecord:
     times: Times
     policy: str = ""
     reason: str = ""
-    """Why the attempt started (Age, Drift, Requested or Ahead), or else why the node was deleted."""
+    """Why the attempt started (Age, Drift, Requested, Ahead or Trial), or else why the node was deleted."""
     message: str = ""
     blocked_by: BlockedBy | None = None
     mode: str = ""
@@ -181,6 +181,26 @@ class Gap:
     cause: str = NOT_OBSERVED
 
 
+VERIFICATION_FAILED: Final = "VerificationFailed"
+HALTED: Final = "Halted"
+
+
+@dataclass(frozen=True, slots=True)
+class Incident:
+    """A rotation whose workloads or new node were unhealthy afterwards, or a halt of the NodePool."""
+
+    type: str
+    """VerificationFailed or Halted."""
+    at: datetime
+    node_claim: str
+    """The old NodeClaim of the rotation."""
+    message: str = ""
+    workloads: tuple[str, ...] = ()
+    resumed_at: datetime | None = None
+    resume_message: str = ""
+    """Why the halt ended, if it ended by itself."""
+
+
 @dataclass(frozen=True, slots=True)
 class NodeInventory:
     """The nodes of one NodePool whose end is not recorded yet, and the periods that the history covers."""
@@ -193,3 +213,4 @@ class NodeInventory:
     observed: tuple[Interval, ...] = ()
     gaps: tuple[Gap, ...] = ()
     pruned_before: datetime | None = None
+    incidents: tuple[Incident, ...] = ()

@@ -85,6 +85,8 @@ class PoolHistory:
 
     def _confirm_ends(self, api: Api, now: datetime) -> None:
         ledger = self.ledger
+        if ledger.ended_halt():
+            ledger.confirm_resume(self._read_pool(api), now)
         for uid, name in ledger.unconfirmed():
             # An attempt that ends with its node marks the NodeClaim before it leaves the NodePool, so the
             # NodePool is read first.

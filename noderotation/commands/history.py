@@ -81,7 +81,8 @@ def command(
     elif output == "csv":
         click.echo(history_csv(history).encode(), nl=False)
         gaps = (each.message for each in history.unknowns if not each.routine)
-        for note in (*gaps, *history.notes):
+        incidents = (each.describe(history.period) for each in history.incidents)
+        for note in (*incidents, *gaps, *history.notes):
             print_note(printable(note))
     else:
         click.echo((node_text if node else history_text)(history, scope.screen()))

@@ -28,6 +28,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Broken, Failures, Move, Unrecovered, Workload
 from hooks.rotation.model.selectors import Selector
 from hooks.sync.history import HistoryWriter
 from tests.support.lanes import with_lane
@@ -230,3 +231,26 @@ def test_a_sync_does_not_wait_for_history_work_that_hangs() -> None:
     released.set()
     thread.join()
     assert len(queued) == 1
+
+
+def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
+    halted = replace(POOL, failures=Failures(1, at(5), Move("api-z", at(0))))
+    ledger = Ledger("api", at(0))
+    ledger.observe(seen(10, pool=halted), ())
+    store(ledger)
+    ledger.observe(seen(20), ())
+    ledger.confirm_resume(halted, at(20))
+    assert ledger.changed_inventory() is None
+    ledger.confirm_resume(POOL, at(30))
+    assert [each.resumed_at for each in store(ledger).incidents] == [None, at(30)]
+    ledger.observe(seen(40, pool=halted), ())
+    assert ledger.changed_inventory() is None
+
+
+def test_a_broken_workload_is_a_failed_verification_without_a_halt() -> None:
+    broken = Broken(Workload("shop", "Deployment", "web"), "api-z", at(0), "ImagePullBackOff")
+    ledger = Ledger("api", at(0))
+    ledger.observe(seen(10, pool=replace(POOL, unrecovered=Unrecovered((broken,)))), ())
+    (incident,) = store(ledger).incidents
+    assert (incident.type, incident.workloads) == ("VerificationFailed", ("Deployment shop/web",))
+    assert broken.cause in incident.message

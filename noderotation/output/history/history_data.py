@@ -9,7 +9,7 @@ from typing import Final
 from forecast.history.selection import History
 from hooks.history.manifests import record_name, to_json
 from hooks.history.model import RotationRecord
-from noderotation.output.history.report_data import unknown_json
+from noderotation.output.history.report_data import incident_json, unknown_json
 from noderotation.output.history.spreadsheet import Cell, to_csv
 
 RECORD_COLUMNS: Final[Mapping[str, Callable[[RotationRecord], Cell]]] = {
@@ -56,6 +56,7 @@ def history_json(history: History) -> dict[str, object]:
         "until": history.period.until,
         "outcomes": dict(sorted(Counter(r.outcome.value for r in history.records).items())),
         "gaps": [unknown_json(each) for each in history.unknowns],
+        "incidents": [incident_json(each) for each in history.incidents],
         "notes": list(history.notes),
         "records": [{"name": record_name(record), **to_json(record)} for record in history.records],
     }

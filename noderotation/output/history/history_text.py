@@ -9,6 +9,7 @@ from statistics import median_low
 from typing import Final
 
 from forecast.history.age_causes import cause_in, describe_blocker
+from forecast.history.incidents import summarize_incidents
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import format_age
 from forecast.history.selection import History
@@ -27,11 +28,13 @@ _HEADER: Final = ("ENDED", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "T
 _ROOM_FOR_OTHERS: Final = 4
 """The lines that the problems leave for the other records, including the table's header."""
 _ROOM_FOR_GAPS: Final = 3
+_ROOM_FOR_INCIDENTS: Final = 7
 
 
 def history_text(history: History, screen: Screen) -> str:
     """Return the text of ``noderotation history``."""
     head = [line for text in _summary(history) for line in screen.wrap(text, most=2)]
+    head += incident_lines(history, screen)
     tail = _gap_lines(history, screen, _ROOM_FOR_GAPS)
     newest_first = history.records[::-1]
     others = [record for record in newest_first if record.outcome not in _PROBLEMS]
@@ -63,13 +66,21 @@ def history_text(history: History, screen: Screen) -> str:
     return "\n".join([*head, *body, *_gap_lines(history, screen, _ROOM_FOR_GAPS + spare)])
 
 
+def incident_lines(history: History, screen: Screen) -> list[str]:
+    """Return the lines about failed verifications, halts and resumes, newest first."""
+    texts = [each.describe(history.period) for each in reversed(history.incidents)]
+    room = None if screen.unlimited else _ROOM_FOR_INCIDENTS
+    return [*summarize_incidents(history.incidents), *screen.bullets(texts, room)]
+
+
 def _summary(history: History) -> Iterator[str]:
     period, records, filters = history.period, history.records, history.filters
     scope = ", ".join(filter(None, (*filters.pools, filters.workload, *filters.outcomes)))
     scope = f"{str(period).replace('from', 'From', 1)}{scope and f' ({scope})'}"
     if not records:
         is_filtered = filters.workload or filters.outcomes
-        yield f"{scope}: {'no record matches' if is_filtered else 'nothing is recorded'}."
+        nothing = "no node has a record" if history.incidents else "nothing is recorded"
+        yield f"{scope}: {'no record matches' if is_filtered else nothing}."
         if history.earlier:
             last = history.earlier[-1].times.ended_at
             days = (period.until - last).days + 1

@@ -14,6 +14,7 @@ from forecast.history.unknowns import ATTEMPT_NOT_RECORDED
 from forecast.wording import counted, local
 from hooks.history.model import RotationRecord
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.output.history.history_text import incident_lines
 from noderotation.output.layout import Screen
 
 _LABEL_WIDTH: Final = 13
@@ -21,7 +22,7 @@ _LABEL_WIDTH: Final = 13
 
 def node_text(history: History, screen: Screen) -> str:
     """Return the facts and the records of each node that has the name that the user asked for."""
-    notes = screen.notes(history.notes)
+    notes = [*incident_lines(history, screen), *screen.notes(history.notes)]
     blocks = ["\n".join(_node_lines(age, history, screen, notes)) for age in history.nodes]
     return "\n".join(["\n\n".join(blocks), *notes])
 

@@ -6,8 +6,10 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from forecast.history.age_report import AgeReport, Row
+from forecast.history.incidents import PoolIncident
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
 from forecast.history.unknowns import Unknown
+from hooks.history.manifests import to_json
 from noderotation.output.history.spreadsheet import Cell, to_csv
 
 NODE_FIELDS: Final[Mapping[str, Callable[[Row], Cell]]] = {
@@ -59,6 +61,7 @@ def report_json(report: AgeReport) -> dict[str, object]:
             {**unknown_json(each), "couldHideNodeOverLimit": each.can_hide(report.limit)}
             for each in report.unknowns
         ],
+        "incidents": [incident_json(each) for each in report.incidents],
         "notes": list(report.notes),
         "nodes": [{name: value(row) for name, value in NODE_FIELDS.items()} for row in report.rows],
     }
@@ -74,3 +77,8 @@ def unknown_json(unknown: Unknown) -> dict[str, object]:
         ],
         "names": list(unknown.objects),
     }
+
+
+def incident_json(found: PoolIncident) -> dict[str, object]:
+    """Return a failed verification or a halt as a JSON object."""
+    return {"nodePool": found.pool, **to_json(found.incident)}
