@@ -92,6 +92,10 @@ VERIFICATIONS_OVERDUE: Final = _gauge(
     "verifications_overdue",
     "Number of rotations whose check of workload recovery has outlasted its time limit.",
 )
+WAITING_DRAINS: Final = _gauge(
+    "waiting_drains",
+    "Number of rotations in progress whose drain only waits for Pods that cannot be evicted.",
+)
 CANARY: Final = _gauge(
     "canary_active",
     "1 while a single rotation is testing a new node image or NodePool template.",
@@ -231,6 +235,7 @@ POOL_GAUGES: Final = (
     HALTED,
     VERIFYING,
     VERIFICATIONS_OVERDUE,
+    WAITING_DRAINS,
     CANARY,
     DRIFT_LOOP,
     ROTATE_AHEAD_NODES,

@@ -44,6 +44,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.HALTED: figures.halt is not None,
         definitions.VERIFYING: figures.verifying,
         definitions.VERIFICATIONS_OVERDUE: figures.verifications_overdue,
+        definitions.WAITING_DRAINS: figures.waiting_drains,
         definitions.CANARY: figures.canary,
         definitions.DRIFT_LOOP: figures.drift_loop,
         definitions.ROTATE_AHEAD_NODES: figures.ahead,

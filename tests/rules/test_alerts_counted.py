@@ -98,7 +98,8 @@ TIMED_OUT = Fired(
     "GracefulDrainTimeout",
     "The replacement Pod of a single-replica Deployment was not ready in time.",
     "Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the"
-    " last hour, 1 of these rollouts timed out. The old Pod can now be evicted without a ready"
+    " last hour, 1 of these rollouts timed out. Unless a PodDisruptionBudget protects the old Pod, it"
+    " is evicted without a ready"
     " replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A"
     " --field-selector reason=GracefulDrainTimeout`.",
     labels={},

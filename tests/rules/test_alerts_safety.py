@@ -39,8 +39,8 @@ def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
         " StatefulSet shop/db. The new node image is ami-bad, and the last good image is ami-good. Next"
         f" node expiry: {deadline}. Karpenter still replaces expired nodes and scales up with the new"
         " image. Check why the workloads are not Ready. If the image is the cause, pin"
-        " the last good image in the node class and"
-        " delete the NodeClaims of the broken nodes.",
+        " the last good image in the node class"
+        " to let noderotation replace the failed node.",
     )
 
 

@@ -20,8 +20,8 @@ STATES = [
             "NodeRotationDrainStuck",
             "The drain of a node in NodePool api is stuck.",
             "Karpenter has been draining a node of NodePool api for longer than the node's"
-            " terminationGracePeriod (or 1 hour if that is not set). With the default"
-            " surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To"
+            " terminationGracePeriod (or 1 hour if that is not set). Nodes that share a workload"
+            " with its remaining Pods are not rotated until the drain ends. To"
             " see what blocks the drain, run `kubectl get events -n default --field-selector"
             " reason=DrainStuck`.",
         ),
@@ -47,9 +47,10 @@ STATES = [
         Fired(
             "NodeRotationDeadlineNear",
             "A node of NodePool api is about to expire and is not being rotated.",
-            "A node of NodePool api reaches its expireAfter in 1h 16m 0s, and no rotation is in progress."
-            " A rotation can take longer than the time that is left. When the node expires, Karpenter"
-            " deletes it without provisioning a replacement first, even outside a maintenance window. To"
+            "A node of NodePool api reaches its expireAfter in 1h 16m 0s, and no rotation is making"
+            " progress. A rotation can take longer than the time that is left. When the node expires,"
+            " Karpenter deletes it without provisioning a replacement first,"
+            " even outside a maintenance window. To"
             " see why no rotation starts, run `noderotation status api`.",
         ),
     ),

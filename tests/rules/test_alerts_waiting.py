@@ -22,6 +22,7 @@ from tests.rules.alerting import (
     judged,
     shown,
 )
+from tests.rules.promtool import judge
 
 
 def left(reason: str, span: str) -> Fired:
@@ -142,6 +143,7 @@ def test_a_window_in_which_one_rotation_follows_the_other_is_no_alert(
         Reason.DRY_RUN,
         Reason.EXCLUDED,
         Reason.FROZEN,
+        Reason.JOB_RUNNING,
         Reason.SUSPENDED,
     ],
 )
@@ -150,3 +152,26 @@ def test_a_pool_that_is_meant_to_wait_is_no_alert(tmp_path: Path, reason: Reason
     shown(story, IN_WINDOW, reason)
     story.minutes(3 * HOUR)
     judged(tmp_path, story, {3 * HOUR: []})
+
+
+def test_a_blocked_drain_pages_nobody_and_hides_no_coming_expiry(tmp_path: Path) -> None:
+    blocked = replace(IN_WINDOW, in_progress=1, waiting_drains=1, drain_stuck=True)
+    story, first, _ = begun(blocked)
+    first.count(ended("expired"))
+    story.minutes(30)
+    shown(story, replace(blocked, slack=timedelta(hours=1)), Reason.DRAIN_STUCK)
+    story.minutes(30)
+    firing = [
+        (55, "warning", ["NodeRotationDrainStuck", "NodeRotationExpired"]),
+        (55, "critical", []),
+        (85, "critical", ["NodeRotationDeadlineNear"]),
+    ]
+    tests = [
+        {
+            "expr": f'count by (alertname) (ALERTS{{alertstate="firing",severity="{severity}"}})',
+            "eval_time": f"{minute}m",
+            "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in alerts],
+        }
+        for minute, severity, alerts in firing
+    ]
+    judge(tmp_path, story, promql_expr_test=tests)

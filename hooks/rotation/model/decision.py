@@ -121,6 +121,7 @@ class PoolGauges:
     verifying: int = 0
     """The number of finished rotations whose workloads have not been verified yet."""
     verifications_overdue: int = 0
+    waiting_drains: int = 0
     """The number of those rotations that have outlasted ``recoveryTimeout`` and ``canarySoak``."""
     canary: bool = False
     """Whether a rotation onto an unproven revision is in progress or is being verified."""

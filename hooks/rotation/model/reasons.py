@@ -245,7 +245,7 @@ class Reason(StrEnum):
     )
     JOB_RUNNING = Traits(
         "JobRunning", Topic.NODE, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
-        warns=False, intended=False, timed=False, harm=Harm.EVICTABLE,
+        warns=False, intended=True, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Normal"),
         meaning="the node's rotation waits for its Jobs to finish",
         advice=ASK_SUGGEST,

@@ -49,6 +49,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     nearest = min((end for end in deadlines if end is not None), default=None)
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
+        waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,

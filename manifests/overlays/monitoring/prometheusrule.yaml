@@ -1,4 +1,4 @@
-# Each alert has a section of the same name in docs/runbook.md.
+# Each alert has a section of the same name in docs/runbook.md. Only a halt and a coming expiry are critical.
 #
 # Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
 # maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
@@ -41,7 +41,7 @@ spec:
             or
             max by (nodepool) (noderotation_candidates) * 0 + time()
         # The last time that a NodePool made progress or was not expected to. No progress is expected while the window
-        # is closed, no node is due, a cooldown runs, a user has paused rotations, or a Pod is protected. The same
+        # is closed, no node is due, a cooldown runs, a user has paused rotations, or a Pod is awaited. The same
         # applies to a canary, and to a verification that is not overdue. A halt and unknown health are excluded
         # because they have their own alerts.
         - record: nodepool:noderotation_getting_on:timestamp
@@ -55,7 +55,7 @@ spec:
               or
               max by (nodepool) (noderotation_reason{reason=~"CoolingDown|DryRun|Excluded|Frozen|Suspended"}) == 1
               or
-              max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|JobProtected|PodProtected"}) == 1
+              max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|JobProtected|JobRunning|PodProtected"}) == 1
               or
               (max by (nodepool) (noderotation_verifying) > 0 unless max by (nodepool) (noderotation_verifications_overdue) > 0)
               or
@@ -88,7 +88,7 @@ spec:
               good image is {{ .Labels.last_good_image }}. Next node expiry:
               {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
               the new image. Check why the workloads are not Ready. If the image is the cause, pin
-              the last good image in the node class and delete the NodeClaims of the broken nodes.
+              the last good image in the node class to let noderotation replace the failed node.
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationDriftLoop
@@ -173,7 +173,7 @@ spec:
         - alert: NodeRotationExpired
           expr: nodepool_outcome:noderotation_completed:increase1h{outcome="expired"} > 0
           labels:
-            severity: critical
+            severity: warning
           annotations:
             summary: A node of NodePool {{ $labels.nodepool }} was deleted before its replacement was ready.
             description: >-
@@ -229,13 +229,13 @@ spec:
         - alert: NodeRotationDrainStuck
           expr: max by (nodepool) (noderotation_drain_stuck) == 1
           labels:
-            severity: critical
+            severity: warning
           annotations:
             summary: The drain of a node in NodePool {{ $labels.nodepool }} is stuck.
             description: >-
               Karpenter has been draining a node of NodePool {{ $labels.nodepool }} for longer than the node's
-              terminationGracePeriod (or 1 hour if that is not set). With the default
-              surge.parallelism of 1, no other node of this NodePool is rotated until the drain ends. To see what blocks
+              terminationGracePeriod (or 1 hour if that is not set). Nodes that share a workload with its remaining
+              Pods are not rotated until the drain ends. To see what blocks
               the drain, run `kubectl get events -n default --field-selector reason=DrainStuck`.
             runbook_url: docs/runbook.md#noderotationdrainstuck
 
@@ -257,21 +257,23 @@ spec:
         - alert: NodeRotationDeadlineNear
           # This alert fires whatever the cause, so it also covers nodes that a user has excluded from rotation. The
           # filters drop NodePools whose nodes never expire (the slack is 0) and NodePools without a valid
-          # RotationPolicy (the bound is 0).
+          # RotationPolicy (the bound is 0). A drain that only waits can last for days, so it does not count.
           expr: |
             (
               min by (nodepool) (noderotation_deadline_slack_seconds != 0)
                 < max by (nodepool) (noderotation_t_rot_bound_seconds > 0)
             )
-            unless on (nodepool) max by (nodepool) (noderotation_in_progress) > 0
+            unless on (nodepool) max by (nodepool) (
+              (noderotation_in_progress - noderotation_waiting_drains) or noderotation_in_progress
+            ) > 0
           for: 15m
           labels:
-            severity: warning
+            severity: critical
           annotations:
             summary: A node of NodePool {{ $labels.nodepool }} is about to expire and is not being rotated.
             description: >-
               A node of NodePool {{ $labels.nodepool }} reaches its expireAfter in {{ humanizeDuration $value }}, and no
-              rotation is in progress. A rotation can take longer than the time that is left. When the node expires,
+              rotation is making progress. A rotation can take longer than the time that is left. When the node expires,
               Karpenter deletes it without provisioning a replacement first, even outside a maintenance window. To see why
               no rotation starts, run `noderotation status {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdeadlinenear
@@ -343,7 +345,7 @@ spec:
             (sum(rate(noderotation_hook_duration_seconds_count{hook="/sync/nodepool",status="200"}[10m])) or vector(0)) == 0
           for: 15m
           labels:
-            severity: critical
+            severity: warning
           annotations:
             summary: noderotation has not reconciled any NodePool for at least 15 minutes.
             description: >-
@@ -366,8 +368,8 @@ spec:
             summary: The replacement Pod of a single-replica Deployment was not ready in time.
             description: >-
               Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the last hour,
-              {{ printf "%.0f" $value }} of these rollouts timed out. The old Pod can now be evicted without a
-              ready replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
+              {{ printf "%.0f" $value }} of these rollouts timed out. Unless a PodDisruptionBudget protects the old
+              Pod, it is evicted without a ready replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
               --field-selector reason=GracefulDrainTimeout`.
             runbook_url: docs/runbook.md#gracefuldraintimeout
 
@@ -377,7 +379,7 @@ spec:
           expr: max(time() - gracefuldrain_certificate_not_after_timestamp) > -7 * 24 * 3600
           for: 15m
           labels:
-            severity: critical
+            severity: warning
           annotations:
             summary: The TLS certificate of the eviction webhook expires within 7 days, or has expired.
             description: >-
