@@ -126,6 +126,9 @@ this annotation.
 UNRECOVERED: Final = PREFIX + "unrecovered"
 """The workloads that did not recover after a rotation (JSON). Their other nodes are skipped."""
 
+HEALTH_UNKNOWN: Final = PREFIX + "health-unknown"
+"""Why the hook server cannot check a workload for which the NodePool waits (JSON). Only reports read it."""
+
 DRIFT_PROBE: Final = PREFIX + "drift-probe"
 """The rotation that tests whether new nodes drift at once, and its result (JSON).
 

@@ -22,6 +22,7 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker, load_key
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -100,6 +101,10 @@ def pool_status_of(
     # The last lane is the free one, if any is free. Its decision explains why no further rotation starts.
     lane = lanes_to_sync(obs)[-1]
     decision, governed = decide(lane, fleet), View(lane, fleet).governed
+    if pool.health_unknown is not None and lane.lane.anchor is None:
+        # The user may be able to read what the hook server cannot.
+        reported = f"The hook server reports: {pool.health_unknown.message}"
+        decision = Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, reported)
     policy = None if governed is None else governed.policy
     early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
     rotations = [

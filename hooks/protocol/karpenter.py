@@ -53,6 +53,7 @@ from hooks.rotation.model.records import (
     NOTHING_UNRECOVERED,
     DriftProbe,
     Failures,
+    HealthUnknown,
     Move,
     Revision,
     Unrecovered,
@@ -244,6 +245,7 @@ def pool_from(shape: PoolShape) -> Pool:
         failures=valid_record(Failures, annotations.get("failures")),
         unrecovered=valid_record(Unrecovered, annotations.get("unrecovered"))
         or NOTHING_UNRECOVERED,
+        health_unknown=valid_record(HealthUnknown, annotations.get("health_unknown")),
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
         ahead_until=parse_timestamp(annotations.get("ahead_until")),

@@ -16,9 +16,9 @@ from pydantic import ValidationError
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Unrecovered
+from hooks.rotation.model.records import DriftProbe, Failures, HealthUnknown, Move, Unrecovered
 
-Record = TypeVar("Record", Move, Failures, Unrecovered, DriftProbe, PullRecord)
+Record = TypeVar("Record", Move, Failures, Unrecovered, DriftProbe, PullRecord, HealthUnknown)
 
 STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""

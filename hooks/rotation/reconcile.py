@@ -26,6 +26,7 @@ from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
+from hooks.rotation.reports.health_unknown import publish_health_unknown
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
 from hooks.rotation.reports.missed_windows import report_missed_windows
 from hooks.rotation.reports.pool_warnings import pool_warning_events
@@ -391,6 +392,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
         + review_drift_probe(view)
         + record_registration(view.obs)
         + report_missed_windows(view)
+        + publish_health_unknown(view.obs, decision, review.upkeep)
     )
 
 

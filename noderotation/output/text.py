@@ -236,7 +236,9 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
     yield from words.ahead_lines(pool)
     yield from words.safety_lines(pool, now)
     skipped = pool.safety.skipped
-    is_repeated = pool.reason is Reason.HALTED or (skipped and traits.harm)
+    is_repeated = pool.reason is Reason.HALTED or (
+        skipped and traits.harm and pool.reason is not Reason.HEALTH_UNKNOWN
+    )
     if pool.detail and traits.detail is Detail.NAME:
         cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from hooks import names
 from noderotation.commands.main import group
 from simulator.cluster.httpapi.bodies import NOT_SERVED, answer
 from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
@@ -19,8 +20,11 @@ from tests.forecast.dumps import NOW, Object, budget, pod
 from tests.forecast.histories import healthy, record, running
 from tests.forecast.served import serving
 from tests.history.stage import HistoryStage
+from tests.scenarios.apps import begin_apps
 from tests.scenarios.driver import begin
+from tests.scenarios.faults import PROBED_POD, set_image
 from tests.scenarios.manifests import Shape
+from tests.scenarios.policies import SAFETY
 
 FORBIDDEN = answer({"kind": "Status", "reason": "Forbidden", "message": "not for you"}, 403)
 OVERDUE = [running("api-a", "25d", life="720h"), pod("db", "api-a"), budget("db")]
@@ -148,3 +152,64 @@ def test_another_missing_permission_is_named_and_never_gives_a_clean_verdict(
         result = run(server, tmp_path, "report --max-age 21d")
     assert result.exit_code == status
     assert f"note: You do not have permission to list {plural}." in result.stdout
+
+
+@pytest.mark.parametrize("by_hand", [False, True])
+def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
+    tmp_path: Path, *, by_hand: bool
+) -> None:
+    with HistoryStage("api") as stage, stage.probing(), ApiServer(stage.cluster.store) as server:
+
+        def ask(words: str) -> str:
+            return " ".join(run(server, tmp_path, words, stage.now()).stdout.split())
+
+        driver = begin_apps(stage, (1,), Shape(grace="2m", pod_annotations=PROBED_POD))
+        (old,) = driver.originals
+        set_image(driver.world, "never")
+        driver.govern(safety=SAFETY | {"recoveryTimeout": "10s"})
+        driver.ask_for(old)
+        driver.reported("RotationHalted", driver.pool)
+        stage.pause(60)
+        assert "NodePool api was halted, and has not resumed." in ask("history")
+        assert "did not recover: Deployment" in ask(f"history --node {old}")
+        stage.restart(gracefully=False)
+        if by_hand:
+            removal = {"metadata": {"annotations": {names.VERIFICATION_FAILED: None}}}
+            stage.api.patch("NodePool", "api", removal)
+        else:
+            set_image(driver.world, None)
+        stage.pause(300)
+        history = json.loads(ask("history -o json"))
+        failed, halt = history["incidents"]
+        assert (failed["type"], failed["nodeClaim"], halt["type"]) == (
+            "VerificationFailed",
+            old,
+            "Halted",
+        )
+        assert halt["resumedAt"] > halt["at"]
+        assert ("have recovered" in halt.get("resumeMessage", "")) is not by_hand
+        assert history["records"][-1]["reason"] == ("Requested" if by_hand else "Trial")
+        assert "1 failed verification and 1 halt" in ask("report")
+
+
+def test_the_status_quotes_an_error_that_only_the_hook_server_gets(tmp_path: Path) -> None:
+    with HistoryStage("api") as stage, ApiServer(stage.cluster.store) as server:
+
+        def held_by() -> object:
+            return stage.api.find(names.POLICY_KIND)[0]["status"].get("heldBy")
+
+        driver = begin(stage, Shape(stateful=0, stateless=1))
+        stage.refused["deployments"] = (403, "cannot get resource deployments")
+        driver.govern()
+        driver.ask_for(driver.originals[0])
+        stage.pause(90)
+        text = " ".join(run(server, tmp_path, "status api", stage.now()).stdout.split())
+        assert "api Idle HealthUnknown" in text
+        assert "cannot get resource deployments" in text
+        assert held_by() == "healthUnknown"
+        before = len(stage.changes)
+        stage.pause(180)
+        assert [each for each in stage.changes[before:] if each.kind == "NodePool"] == []
+        stage.refused.clear()
+        driver.gone(driver.originals[0])
+        assert not held_by()

@@ -13,6 +13,7 @@ from hooks.rotation.model.records import (
     NOTHING_UNRECOVERED,
     DriftProbe,
     Failures,
+    HealthUnknown,
     Move,
     Unrecovered,
 )
@@ -39,6 +40,7 @@ class Pool:
     last_verified: Move | None = None
     failures: Failures | None = None
     """The ``verification-failed`` annotation."""
+    health_unknown: HealthUnknown | None = None
     unrecovered: Unrecovered = NOTHING_UNRECOVERED
     drift_probe: DriftProbe | None = None
     registered_since: ParsedTime = None

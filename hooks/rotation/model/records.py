@@ -160,3 +160,11 @@ class DriftProbe:
     """When the rotation of ``claim`` ended, or None while it is in progress."""
     looping: str = ""
     """The name of the new NodeClaim that drifted too. If this is set, drift makes no node due."""
+
+
+@dataclass(frozen=True, slots=True)
+class HealthUnknown:
+    """The hook server's message about a workload that it cannot check, and when it wrote the message."""
+
+    at: datetime
+    message: str

@@ -32,6 +32,10 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     """Yield each reason why the NodePool itself blocks new rotations, such as a pause or a halt."""
     if pool.deleting:
         yield HeldBy("deletion", "the NodePool is being deleted")
+    if pool.health_unknown is not None:
+        yield HeldBy(
+            "healthUnknown", f"the hook server reports {pool.health_unknown.message[:500]!r}"
+        )
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
         pool, policy = replace(pool, failures=None), DEFAULT_POLICY

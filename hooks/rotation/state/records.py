@@ -12,10 +12,20 @@ from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Unrecovered, Workload
+from hooks.rotation.model.records import (
+    DriftProbe,
+    Failures,
+    HealthUnknown,
+    Move,
+    Revision,
+    Unrecovered,
+    Workload,
+)
 
 
-def to_annotation(record: Move | Failures | Unrecovered | DriftProbe | PullRecord) -> str:
+def to_annotation(
+    record: Move | Failures | Unrecovered | DriftProbe | PullRecord | HealthUnknown,
+) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
 
