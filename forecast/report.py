@@ -17,9 +17,15 @@ from forecast.model.job_ends import SHORTEST_REST
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
-from forecast.model.safety_status import drift_loop_of
+from forecast.model.safety_status import (
+    broken_workloads_of,
+    describe_broken,
+    describe_trial,
+    drift_loop_of,
+)
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
+from hooks import names
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.policy import Policy
@@ -36,7 +42,7 @@ These findings are omitted for a NodePool whose forecast already shows individua
 time. For other NodePools they are kept, because they may warn of a shortage after the forecast ends.
 """
 JOB_NOTE: Final = Note(
-    "The plan assumes that a protected Job runs until its activeDeadlineSeconds, or else for as long"
+    "The plan assumes that a Job runs until its activeDeadlineSeconds, or else for as long"
     f" again as it has already run (at least {format_human_duration(SHORTEST_REST)}). Use --job-time"
     " to assume another remaining time."
 )
@@ -111,7 +117,7 @@ def build_report(
         or row.pool not in overloaded_pools
         or (row.finding.code, row.pool) in untested
     ]
-    findings += _safety_findings(forecast)
+    findings += _safety_findings(cluster.fleet, forecast)
     planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
     claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
     omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
@@ -153,14 +159,19 @@ def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
         )
 
 
-def _safety_findings(plan: Plan) -> Iterator[check_report.Row]:
-    """Yield a fatal finding for each halted NodePool, and a warning for each drift loop."""
+def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
+    """Yield a fatal finding for each halt, and a warning for each broken workload or drift loop."""
     for each in plan.pools:
         pool, policy = each.pool, each.policy
         if policy is None:
             continue
         if each.halt is not None:
-            finding = Finding("fatal", Reason.HALTED, describe_halt(pool.name, each.halt))
+            message = describe_halt(pool.name, each.halt)
+            if trial := describe_trial(each.halt):
+                message += f" {trial} The plan shows what happens if they do not."
+            yield check_report.Row(Finding("fatal", Reason.HALTED, message), policy.name, pool.name)
+        for broken in broken_workloads_of(fleet, pool):
+            finding = Finding("warning", names.WORKLOAD_NOT_RECOVERED, describe_broken(broken))
             yield check_report.Row(finding, policy.name, pool.name)
         if (loop := drift_loop_of(pool, policy, plan.now)) is not None:
             finding = Finding("warning", Reason.DRIFT_LOOP, loop.message)

@@ -26,6 +26,7 @@ from hooks.rotation.policy.schedule import (
     expected_pre_pull_time,
     latest_optional_wait,
 )
+from hooks.rotation.steps.waiting import may_wait_from
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.
@@ -135,11 +136,8 @@ class AttemptPredictor:
         refused = grace is not None and any(
             hazard.reason.traits.harm is Harm.REFUSED for hazard in hazards
         )
-        drain_time = (
-            duration_or_none(grace)
-            if node.load.held or refused
-            else self._assumptions.drain_time(self._policy, grace)
-        )
+        usual = self._assumptions.drain_time(self._policy, grace)
+        drain_time = duration_or_none(grace) if node.load.held or refused else usual
         if drain_time is not None and node.load.jobs_end is not None:
             # The drain waits for protected Jobs, but no longer than the terminationGracePeriod.
             wait = node.load.jobs_end - deleted
@@ -149,4 +147,13 @@ class AttemptPredictor:
             if drain_time is None
             else max(add_clamped(deleted, drain_time), self._forecast_start)
         )
-        return Attempt(mode, start, deleted, end, last_chance=bool(hazards))
+        waits = None if drain_time == usual else self._waits_from(node, deleted, usual)
+        waits = None if waits and end and end <= waits else waits
+        return Attempt(mode, start, deleted, end, last_chance=bool(hazards), waits_from=waits)
+
+    def _waits_from(self, node: SimulatedNode, deleted: datetime, usual: timedelta) -> datetime:
+        """Return when the evictable Pods of a blocked drain have moved, so that the drain only waits."""
+        earliest = max(may_wait_from(self._policy, deleted), self._forecast_start)
+        if node.load.blocked == node.load.workloads:
+            return earliest
+        return max(earliest, add_clamped(deleted, min(usual, self._policy.safety.recovery_timeout)))

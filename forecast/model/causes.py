@@ -14,6 +14,7 @@ from forecast.model.simulated_node import Cause
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.policy import OnLastChance, Safety
 from hooks.rotation.model.reason_traits import Delay, Detail
 from hooks.rotation.model.reasons import ASK_SUGGEST, TRAITS, Reason
 
@@ -136,7 +137,22 @@ def cause_of_blocker(blocker: StartBlocker) -> Cause:
 
 def cause_of_hazards(hazards: Sequence[Hazard]) -> Cause:
     """Return the most serious of a node's hazards as a cause, with a detail that names the Pods."""
-    return Cause(hazards[0].reason, join_first([hazard.detail for hazard in hazards]))
+    protected = {each.pod for each in hazards if each.reason is Reason.JOB_PROTECTED}
+    details = dict.fromkeys(
+        each.detail
+        for each in hazards
+        if each.reason is not Reason.JOB_RUNNING or each.pod not in protected
+    )
+    return Cause(hazards[0].reason, join_first(list(details)))
+
+
+def cause_of_unforced_hazards(hazards: Sequence[Hazard], safety: Safety) -> Cause:
+    """Return the cause for a node that has no last chance, with the reason why its drain is not forced."""
+    cause = cause_of_hazards(hazards)
+    doubt = max(each.outlook for each in hazards).doubt
+    if doubt and safety.on_last_chance is OnLastChance.AUTO and hazards[0].reason.traits.forcible:
+        return Cause(cause.code, f"{cause.detail}. The drain is not forced, because {doubt}")
+    return cause
 
 
 def describe_cause(cause: Cause) -> str:

@@ -151,7 +151,7 @@ class SimulatedPool:
         if number is None:
             return None
         lane, now = self.lanes[number], self._clock.now
-        rotated = Lane(number, last_rotation_at=now, last_workloads=lane.workloads)
+        rotated = Lane(number, last_rotation_at=now, last_workloads=lane.reserved)
         self.lanes[number] = _freed(lane) if node.rotation is None else rotated
         return lane
 

@@ -49,10 +49,11 @@ class Delays:
         if skip is not None and skip.until is None and skip.reason.traits.delay is Delay.OWN:
             return causes.cause_of_blocker(skip)
         delay, hazards = self._longest(node, now), node.load.hazards_at(now)
-        never_forced = (
-            queued_for(self._policy, node.claim, hazards, node.due or now).not_before == NEVER
-        )
-        if hazards and (never_forced or delay.code in HAZARD_REASONS):
+        if not hazards:
+            return delay
+        if queued_for(self._policy, node.claim, hazards, node.due or now).not_before == NEVER:
+            return causes.cause_of_unforced_hazards(hazards, self._policy.safety)
+        if delay.code in HAZARD_REASONS:
             return causes.cause_of_hazards(hazards)
         return delay
 

@@ -14,7 +14,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError
+from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError
 from hooks.rotation.model.selectors import Selector, matches
 
 
@@ -43,7 +43,8 @@ class Fleet:
     """The Deployments, ReplicaSets, StatefulSets and Jobs in the input."""
     run_limits: Mapping[ControllerKey, datetime] = field(default_factory=dict)
     """When ``activeDeadlineSeconds`` stops a running Job or Pod, by namespace, kind and name."""
-    scalers: tuple[Autoscaler, ...] = ()
+    scalers: tuple[Autoscaler, ...] | None = None
+    """The HorizontalPodAutoscalers, or None if the input does not show whether the cluster has any."""
     pod_index: PodIndex = field(default_factory=lambda: PodIndex({}), compare=False, repr=False)
     """The index of ``pods``. Copies that keep ``pods`` share the index, and other copies get a new one."""
 
@@ -139,7 +140,12 @@ class Fleet:
         return tuple(self._budget_index.by_namespace.get(namespace, ()))
 
     def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
-        """Return the HorizontalPodAutoscalers of a namespace."""
+        """Return the HorizontalPodAutoscalers of a namespace. Raise ReadError if they are not known."""
+        if self.scalers is None:
+            raise ReadError(
+                "the input has no HorizontalPodAutoscalers; add hpa to your dump, or read the cluster with"
+                " permission to list them"
+            )
         return tuple(each for each in self.scalers if each.namespace == namespace)
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:

@@ -8,15 +8,23 @@ rotation in progress.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.model.closing import ClosingPredictor
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
-from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, find_hazards, queued_for
+from hooks.rotation.checks.hazards import (
+    HAZARD_REASONS,
+    Hazard,
+    find_hazards,
+    job_hazards,
+    queued_for,
+)
+from hooks.rotation.checks.jobs import cut_short_until
 from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
@@ -56,6 +64,18 @@ def expected_hazards(
         moves = hazard in permanent and until is None and hazard.reason is not Reason.JOB_PROTECTED
         expected.append(ExpectedHazard(hazard, until, moves_with_pod=moves))
     return tuple(expected)
+
+
+def expected_waits(
+    fleet: Fleet, policy: Policy, claim: Claim, now: datetime, job_time: timedelta | None
+) -> Iterator[ExpectedHazard]:
+    """Yield a hazard for each Pod that the node's rotation lets finish, with the expected end of the wait."""
+    for hazard in job_hazards(fleet, policy, claim, now):
+        pod = next(pod for pod in fleet.pods_on(claim.node_name) if pod.key == hazard.pod)
+        if pod.deleting:
+            yield ExpectedHazard(hazard, cut_short_until(pod, claim))
+        else:
+            yield ExpectedHazard(hazard, expected_end(fleet, pod, now, job_time), is_estimate=True)
 
 
 def with_job_ends(

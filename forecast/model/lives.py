@@ -8,6 +8,7 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.attempts import TICK
+from forecast.model.delays import cause_of_busy_lanes
 from forecast.model.nodes import successor_of
 from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Cause, SimulatedNode
@@ -105,7 +106,17 @@ class NodeLives:
         blocker = pool_blocker(model.situation())
         lasting = causes.cause_of_blocker(blocker) if blocker and blocker.until is None else None
         skip_cause = node.skip_cause or node.fallback_skip_cause
-        return skip_cause or lasting or model.delays.why_waited(node, now)
+        return (
+            skip_cause or lasting or self._endless_wait(node) or model.delays.why_waited(node, now)
+        )
+
+    def _endless_wait(self, node: SimulatedNode) -> Cause | None:
+        """Return a cause if a drain that never ends reserves one of the node's workloads."""
+        for pool in self._model.all_pools:
+            for other in pool.state.in_progress:
+                if other.attempts[-1].end is None and other.load.blocked & node.load.workloads:
+                    return cause_of_busy_lanes(other)
+        return None
 
     def add_successor(self, node: SimulatedNode) -> None:
         """Add the new node that Karpenter provisions to replace this node, unless one was already added."""

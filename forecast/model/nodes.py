@@ -13,7 +13,7 @@ from forecast.model.active_rotations import active_rotations_of
 from forecast.model.closing import job_waits, without_awaited_pods
 from forecast.model.cluster import without_rotations
 from forecast.model.fleet import Fleet
-from forecast.model.hazards import expected_hazards, with_job_ends
+from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
 from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from hooks.rotation.checks.budgets import read_budgets
@@ -35,9 +35,11 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from hooks.rotation.model.reader import CachingReader
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
 from hooks.rotation.successor.pod_requests import sum_resources
 from hooks.rotation.successor.size_class import size_class
@@ -101,6 +103,9 @@ def existing_nodes_of(
         if jobs:
             budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
             load = _with_jobs(load, jobs, budgets, claim, policy)
+        load = _with_blocked_workloads(load, fleet, claim)
+        if awaited := tuple(expected_waits(fleet, policy, claim, obs.now, job_time)):
+            load = replace(load, hazards=load.hazards + awaited)
         skip_cause = _skip_cause(obs, claim, blocker, load)
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None
@@ -120,6 +125,17 @@ def _lasting_blocker(candidate: Candidate) -> StartBlocker | None:
     """Return the first problem of the Node or its Pods that the simulation cannot find by itself."""
     blockers = (check.run(candidate) for check in NODE_CHECKS)
     return next((each for each in blockers if each and each.skip in _LASTING), None)
+
+
+def _with_blocked_workloads(load: NodeLoad, fleet: Fleet, claim: Claim) -> NodeLoad:
+    """Add the workloads that stay on the node when Karpenter has evicted all Pods that it can."""
+    refused = (each.hazard.pod for each in load.hazards if not each.hazard.reason.traits.evictable)
+    keys = {*load.held, *refused}
+    if not keys:
+        return load
+    drained = CachingReader(fleet)
+    drained.pods_on = lambda node: tuple(pod for pod in fleet.pods_on(node) if pod.key in keys)
+    return replace(load, blocked=workloads_on(drained, claim.node_name))
 
 
 def _with_arriving_workloads(load: NodeLoad, pool: Pool, claim: Claim) -> NodeLoad:
@@ -165,7 +181,7 @@ def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
     moving: set[str] = set()
     for lane in (lane for pool in fleet.pools() for lane in pool.lanes):
         if lane.anchor is not None and lane.delete_decided:
-            moving |= lane.workloads
+            moving |= lane.reserved
         if lane.pending_verification:
             moving |= lane.last_workloads
     return frozenset(moving)

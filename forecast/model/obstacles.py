@@ -87,13 +87,14 @@ def find_obstacles(
             each.hazard
             for each in (() if node.skip_cause else node.load.hazards)
             if each.until is None or each.is_estimate or (node.due or until) < each.until
+            if each.hazard.reason is not Reason.JOB_RUNNING
         ]
         never_forced = (
             bool(hazards)
             and queued_for(rules, node.claim, hazards, node.claim.created).not_before == NEVER
         )
         if hazards and not node.claim.deleting:
-            yield _hazard_obstacle(node, hazards, never_forced=never_forced)
+            yield _hazard_obstacle(node, hazards, rules, never_forced=never_forced)
         grace = duration_or_none(node.claim.termination_grace_period)
         if node.load.held and grace is not None and (node.rotation or not never_forced):
             yield Obstacle(
@@ -135,9 +136,11 @@ def _skip_obstacle(node: SimulatedNode, cause: Cause, on_node: Collection[str]) 
 
 
 def _hazard_obstacle(
-    node: SimulatedNode, hazards: Sequence[Hazard], *, never_forced: bool
+    node: SimulatedNode, hazards: Sequence[Hazard], policy: Policy, *, never_forced: bool
 ) -> Obstacle:
     cause = causes.cause_of_hazards(hazards)
+    if node.deadline is not None and never_forced:
+        cause = causes.cause_of_unforced_hazards(hazards, policy.safety)
     if node.deadline is None or never_forced:
         outlook = "the node is not rotated while this problem lasts"
     else:

@@ -111,7 +111,7 @@ def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:
         claim = fleet.claim(lane.anchor or "")
         grace = claim and duration_or_none(claim.termination_grace_period)
         if claim and grace and claim.deleting_since and now - claim.deleting_since > grace:
-            stuck |= lane.workloads
+            stuck |= lane.reserved
     return frozenset(stuck)
 
 
@@ -127,6 +127,6 @@ def _first_after(now: datetime, times: Iterable[datetime | None]) -> datetime | 
 
 def _last_end(left: Sequence[SimulatedNode]) -> datetime | None:
     ends = [node.rotation.end if node.rotation else None for node in left if not node.missed]
-    # The end of a protected Job is only a guess.
+    # The end of a Job is only a guess.
     is_known = all(ends) and not any(node.load.awaits_jobs for node in left if not node.missed)
     return max(filter(None, ends), default=None) if is_known else None

@@ -61,7 +61,7 @@ class Plan:
 
     @property
     def awaits_jobs(self) -> bool:
-        """Whether the plan depends on when a protected Job is assumed to finish."""
+        """Whether the plan depends on when a Job is assumed to finish."""
         return any(life.load.awaits_jobs for life in self.lives)
 
 

@@ -17,6 +17,7 @@ from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.jobs import is_awaited
+from hooks.rotation.health.groups import peers_of
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
@@ -50,9 +51,9 @@ EXPLANATIONS: Final = MappingProxyType(
         JOB_INTERRUPTED: (
             Meaning("a Job's Pod is killed if it is still running when its node is drained"),
             (
-                "Set spec.jobs in a RotationPolicy, so that Jobs can finish before a rotation. If the"
-                " node expires first, only a longer terminationGracePeriod gives a Pod with"
-                " do-not-disrupt more time."
+                "A rotation waits for Jobs until the node's last chance, unless the RotationPolicy turns"
+                " that wait off. If the node expires first, only a longer terminationGracePeriod gives a"
+                " Pod with do-not-disrupt more time."
             ),
         ),
         PDB_EXHAUSTED: (
@@ -76,7 +77,8 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
             (
                 "Add a replica if the application supports that, or choose maintenance windows in"
-                " which the downtime is acceptable. The graceful drain helps only Deployments."
+                " which the downtime is acceptable. The graceful drain helps only Deployments. If several"
+                " such Pods form a quorum, give them the same label noderotation.io/workload instead."
             ),
         ),
         DATABASE_PRIMARY: (
@@ -164,7 +166,8 @@ def _workload_risks(
         return
     elif len(replicas) == 1:
         controller = fleet.controllers.get(workload.identity)
-        if controller is None or controller.wanted <= 1:
+        is_alone = all(peer.key == pod.key for peer in peers_of(fleet, pod))
+        if is_alone and (controller is None or controller.wanted <= 1):
             yield SINGLE_STATEFUL_POD, f"is the only Pod of {workload.kind} {workload.name}"
     if pod.controller_kind and (replica.has_role_pdb or _has_primary_label(pod)):
         yield DATABASE_PRIMARY, f"is the primary of {workload.kind} {workload.name}"
@@ -195,7 +198,8 @@ def is_let_finish(policy: Policy | None, move: PodMove) -> bool:
     is_protected = replica.lasting_blocker or replica.exhausted_budget
     if policy.safety.enforce and (is_protected or protection_period(replica.pod)):
         return True
-    return bool(policy.jobs and is_awaited(policy.jobs, replica.pod) and move.drain.awaits_jobs)
+    is_forced = move.drain.life.rotation.last_chance
+    return bool(policy.jobs and is_awaited(policy.jobs, replica.pod) and not is_forced)
 
 
 def _may_interrupt(fleet: Fleet, plan: Plan, policy: Policy | None, move: PodMove) -> bool:

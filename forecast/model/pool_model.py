@@ -24,6 +24,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.state.halt import halt_of
 
 
 class World(NamedTuple):
@@ -50,6 +51,9 @@ class PoolModel:
         self.events, self.cluster, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
+        halt = halt_of(obs.pool, policy)
+        self.trial = "" if halt is None else halt.trial
+        """The name of the one NodeClaim that is rotated although the NodePool is halted, or empty."""
         self.state = SimulatedPool(obs, policy, self.events)
         self.cluster.simulated_pools[obs.pool.name] = self.state
         self._at_rest = without_rotations(obs.pool)

@@ -110,6 +110,9 @@ class PoolSimulator:
         state, now = model.state, model.now
         lane = self._free_lane()
         situation = None if lane is None else model.situation(lane)
+        trial = [n for n in model.queue if n.claim.name == model.trial] if model.trial else []
+        if situation is not None and trial:
+            situation.rotated_claim = model.trial
         blocker = None if situation is None else pool_blocker(situation)
         if situation is None or (
             blocker and blocker.reason is Reason.DRAINING and situation.still_drains
@@ -120,7 +123,7 @@ class PoolSimulator:
             return causes.cause_of_blocker(blocker), None
         model.queue.demote_first(situation)
         search = SimulatedSearch(situation, model.cluster, model.hazards, model.canaries)
-        selection, blocker = search.choose(model.queue)
+        selection, blocker = search.choose(trial or model.queue)
         skipped = self._follow_up(search)
         model.delays.last_skips.update(skipped)
         if selection.claim is None:

@@ -13,7 +13,7 @@ from forecast.model.lives import NodeLives
 from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.model.durations import NEVER, ZERO
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move
@@ -88,6 +88,7 @@ class Rotations:
         model = self._model
         model.events.count_towards_limit()
         model.queue.leave(node)
+        attempt = replace(attempt, trial=True) if node.claim.name == model.trial else attempt
         node.attempts.append(model.closing.record(node, attempt) if model.closing else attempt)
         model.state.begin_rotation(node, lane)
         if model.ahead is not None:
@@ -97,8 +98,30 @@ class Rotations:
             node.given_up = due - attempt.start if due < NEVER else ZERO
         if attempt.deleted is not None or attempt.end == node.deadline:
             self._lives.add_successor(node)
+        if attempt.waits_from is not None:
+            model.events.schedule_at(attempt.waits_from, partial(self._wait, node))
         if attempt.end is not None:
             model.events.schedule_at(attempt.end, partial(self._finish_attempt, node))
+
+    def _wait(self, node: SimulatedNode) -> None:
+        """Let unrelated nodes be rotated, because only blocked Pods remain on the draining node."""
+        model = self._model
+        if (number := model.state.in_progress.get(node)) is None:
+            return
+        lane = model.state.lanes[number]
+        move = lane.moving
+        if move is not None and move.canary:
+            until = model.canaries.blocks_while_waiting(node, model.now, model.queue)
+            if until <= model.now:
+                move = replace(move, canary=False)
+            else:
+                model.events.schedule_at(until, partial(self._wait, node))
+        reserved = node.load.blocked or lane.reserved
+        model.state.lanes[number] = replace(
+            lane, delete_decided=True, waiting=reserved, moving=move
+        )
+        model.schedule_sync(model.now)
+        model.wake_waiting_pools()
 
     def _finish_attempt(self, node: SimulatedNode) -> None:
         """End the node's rotation attempt, and queue the node for a retry if the attempt failed."""
@@ -117,11 +140,17 @@ class Rotations:
         if node.rotation is None:
             if has_failed or is_cancelled:
                 self._lives.enqueue_when_due(node)
-        elif lane is not None and lane.moving is not None and node.rotation.canary:
+        elif lane is not None and lane.moving is not None and lane.moving.canary:
             # Without a surge, the Pods are Ready only once the new node is.
             recovered = max(now, node.rotation.start + model.attempts.surge_time)
             verified = model.canaries.verify(node, recovered, model.queue)
             self._verify(lane.number, lane.moving, recovered, verified)
+        elif (
+            lane is not None and lane.moving is not None and lane.number > model.policy.parallelism
+        ):
+            # A lane that stood in for a waiting one keeps its place until its cooldown is over.
+            rested = add_clamped(now, model.policy.cooldown_after)
+            self._verify(lane.number, replace(lane.moving, workloads=()), now, rested)
         model.schedule_sync(now)
         model.wake_waiting_pools()
 

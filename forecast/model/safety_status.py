@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -14,11 +15,13 @@ from hooks.rotation.checks.hazards import queued_for
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import DriftProbe, Failures
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import Broken, DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.steps.halt import is_still_broken
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +50,7 @@ class SafetyStatus:
     verifications: Sequence[PendingVerification] = ()
     skipped: Sequence[SkippedNode] = ()
     drift_loop: DriftLoop | None = None
+    broken: Sequence[Broken] = ()
 
 
 def safety_status_of(
@@ -59,6 +63,34 @@ def safety_status_of(
         pending_verifications(fleet, obs, policy),
         tuple(_skipped_nodes(policy, waiting, obs.now, halted=halt is not None)),
         drift_loop_of(obs.pool, policy, obs.now),
+        tuple(broken_workloads_of(fleet, obs.pool)),
+    )
+
+
+def broken_workloads_of(fleet: Fleet, pool: Pool) -> Iterator[Broken]:
+    """Yield the workloads that have still not recovered from a rotation of the NodePool."""
+    # The hook server updates its record only during a maintenance window.
+    for each in pool.unrecovered.broken:
+        with suppress(ReadError):
+            if not is_still_broken(fleet, each.workload, each.started):
+                continue
+        yield each
+
+
+def describe_broken(broken: Broken) -> str:
+    """Return sentences that name a broken workload, quote its cause, and say what follows from it."""
+    return (
+        f"{broken.workload.title} has not recovered from the rotation of NodeClaim {broken.claim}."
+        f" {causes.with_period(broken.cause or 'Kubernetes reported no cause')} noderotation skips the"
+        " workload's other nodes until it has recovered."
+    )
+
+
+def describe_trial(halt: Failures) -> str:
+    """Return sentences about the one rotation that a halt allows, or "" if it allows none."""
+    return halt.trial and (
+        f"The failed NodeClaim {halt.trial} is Drifted, so noderotation rotates only this node in a"
+        " maintenance window, as a trial. The halt ends if its Pods recover on the new node."
     )
 
 
@@ -93,4 +125,9 @@ def _skipped_nodes(
         forced = (attempt.start for attempt in node.attempts if attempt.last_chance)
         begin = begins.get(node.claim.name)
         last_chance = None if begin is None else next(forced, begin)
-        yield SkippedNode(node.claim.name, causes.cause_of_hazards(found), last_chance)
+        cause = (
+            causes.cause_of_unforced_hazards(found, policy.safety)
+            if begin is None and node.deadline and not halted
+            else causes.cause_of_hazards(found)
+        )
+        yield SkippedNode(node.claim.name, cause, last_chance)

@@ -101,7 +101,9 @@ class NodeLoad:
     size_class: str = ""
     """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazards: tuple[ExpectedHazard, ...] = ()
-    """The reasons to skip the node for the sake of its Pods. Empty under ``workloadChecks: Warn``."""
+    """The reasons to skip the node for the sake of its Pods."""
+    blocked: frozenset[str] = frozenset()
+    """Those of the ``workloads`` that have a Pod whose eviction is refused."""
     jobs_end: datetime | None = None
     """When the last Pod that cannot be evicted but runs to completion finishes, or None if there is none."""
     moved: tuple[Workload, ...] = ()
@@ -121,7 +123,7 @@ class NodeLoad:
 
     @property
     def awaits_jobs(self) -> bool:
-        """Whether the node's rotation depends on when a protected Job is assumed to finish."""
+        """Whether the node's rotation depends on when a Job is assumed to finish."""
         return any(each.is_estimate for each in self.hazards)
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
@@ -150,6 +152,10 @@ class Attempt:
     """When the node is closed to new Pods for this attempt, or None if the node stays open."""
     pulls_from: datetime | None = None
     """When the new node is Ready, if a pre-pull then delays the delete."""
+    waits_from: datetime | None = None
+    """From when only blocked Pods remain, so that the drain no longer counts against ``parallelism``."""
+    trial: bool = False
+    """Whether the NodePool is halted, and the rotation tries a changed revision on the failed node."""
 
 
 @dataclass(slots=True, eq=False)

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
@@ -21,7 +22,9 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.policy.last_chance import Queued, last_chances
-from hooks.rotation.state.records import blocks_lane
+from hooks.rotation.state.records import blocks_lane, recovery_deadline
+
+_RECHECK_INTERVAL: Final = timedelta(hours=1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,12 +92,12 @@ def pending_verifications(
         if move is None or not blocks_lane(move, policy):
             continue
         awaited = tuple(each for each in move.workloads if _is_awaited(fleet, each, move))
-        timeout = add_clamped(move.completed or move.started, safety.recovery_timeout)
+        timeout = recovery_deadline(move, safety, awaited)
         # A canary whose Pods turn unready during the soak gets more time, and then soaks again.
         if move.recovered is not None:
             timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
-        if move.canary and move.new != move.old:
+        if move.canary and move.changes_revision:
             proof = proven_at(fleet, obs.claims, move.new, safety.canary_soak, now)
             soaked = add_clamped(
                 recovered if awaited else move.recovered or now, safety.canary_soak
@@ -116,7 +119,7 @@ class CanaryPredictor:
 
     def __init__(self, obs: Observation, policy: Policy, evidence: Evidence) -> None:
         self._policy, self._revision, self._proven = policy, evidence.revision, evidence.proven
-        self._has_failed = obs.pool.failures is not None
+        self._has_failed = obs.pool.is_under_suspicion
         for verification in evidence.pending:
             if verification.move.canary:
                 self._prove(verification.until)
@@ -140,11 +143,24 @@ class CanaryPredictor:
         """
         self._has_failed = False
         self.record_new_node(node, recovered)
-        if node.generation or node.claim.revision == self._revision:
+        if node.generation or (node.claim.revision == self._revision and not node.claim.drifted):
             return recovered
+        return self._unless_pressed(self._proven or recovered, queue, recovered)
+
+    def blocks_while_waiting(
+        self, node: SimulatedNode, now: datetime, queue: Iterable[SimulatedNode]
+    ) -> datetime:
+        """Return until when, at least, a canary whose drain only waits keeps other nodes from starting."""
+        if node.load.blocked != node.load.workloads:
+            self.record_new_node(node, node.attempts[-1].deleted or now)
+        # Without a proof, only a deadline ends the canary, and further nodes can become due.
+        return self._unless_pressed(self._proven or now + _RECHECK_INTERVAL, queue, now)
+
+    def _unless_pressed(
+        self, end: datetime, queue: Iterable[SimulatedNode], now: datetime
+    ) -> datetime:
         waiting = (Queued(other.claim, blocked=False) for other in queue)
-        pressed = last_chances(self._policy, waiting, recovered).values()
-        return max(min((self._proven or recovered, *pressed)), recovered)
+        return max(min((end, *last_chances(self._policy, waiting, now).values())), now)
 
     def _prove(self, at: datetime) -> None:
         self._proven = min(at, self._proven or at)

@@ -38,8 +38,8 @@ class _Group:
     def policy(self) -> Policy:
         base = self.members[0].base
         longest = max(each.job_time for each in self.members)
-        jobs = Jobs(close_before=longest) if longest else None
-        return replace(base, chances=min(e.chances for e in self.members), jobs=base.jobs or jobs)
+        jobs = Jobs(close_before=longest) if longest and not base.closes_ahead else base.jobs
+        return replace(base, chances=min(e.chances for e in self.members), jobs=jobs)
 
     @property
     def pools(self) -> list[Pool]:

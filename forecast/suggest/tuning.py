@@ -66,7 +66,7 @@ def _parallelism(lanes: int, policy: Policy, scope: _Scope) -> Policy:
 
 
 def _closed_nodes(percent: int, policy: Policy, scope: _Scope) -> Policy:
-    if policy.jobs is None:
+    if policy.jobs is None or not policy.closes_ahead:
         return policy
     jobs = replace(policy.jobs, max_closed=percent, is_percentage=True)
     is_more = max_closed_nodes(jobs, scope.size) > max_closed_nodes(policy.jobs, scope.size)

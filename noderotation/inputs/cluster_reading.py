@@ -23,10 +23,11 @@ from hooks.cluster.resources import UNFINISHED
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.inputs.listing import KINDS, Listing, Query, pods_on_query
+from noderotation.inputs.snapshot import AUTOSCALER
 
 Answer = TypeVar("Answer")
 
@@ -178,6 +179,11 @@ class RecordingFleet(Fleet):
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         self.asked.add(Query("PodDisruptionBudget", namespace))
         return super().budgets(namespace)
+
+    @override
+    def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
+        self.asked.add(Query(AUTOSCALER, namespace))
+        return super().autoscalers(namespace)
 
     @override
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:

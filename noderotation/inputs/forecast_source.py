@@ -21,7 +21,8 @@ from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
-    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,deploy,sts,jobs,rotationpolicies -A -o json"
+    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,hpa,deploy,sts,jobs,rotationpolicies"
+    " -A -o json"
 )
 
 

@@ -21,7 +21,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
 from noderotation.inputs.documents import Document, Json
-from noderotation.inputs.snapshot import SnapshotBuilder
+from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
 
 if TYPE_CHECKING:
     from hooks.cluster.connection import Connection
@@ -39,6 +39,7 @@ KINDS: Final = {
     "Deployment": resources.DEPLOYMENTS,
     "StatefulSet": resources.STATEFULSETS,
     "Job": resources.JOBS,
+    AUTOSCALER: resources.AUTOSCALERS,
     "PersistentVolumeClaim": resources.PERSISTENTVOLUMECLAIMS,
     "PersistentVolume": resources.PERSISTENTVOLUMES,
     "DecoratorController": resources.DECORATORCONTROLLERS,
@@ -237,6 +238,8 @@ class Listing:
                 f"You do not have permission to list {plural}, so the forecast ignores them."
             )
             self._answered.add(Query(kind))
+        else:
+            self.objects.lists_autoscalers |= kind == AUTOSCALER
 
 
 def _path(query: Query) -> str:

@@ -17,7 +17,7 @@ from forecast.inputs import Inputs, Note
 from forecast.model.fleet import Fleet
 from forecast.snapshot import Snapshot
 from hooks import names
-from hooks.protocol.controllers import parse_controller
+from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
 from hooks.rotation.model.durations import add_clamped, parse_timestamp
@@ -39,6 +39,7 @@ def _parse_pdb(value: Json) -> Budget:
     return replace(budget, allowed=1, stale=False)
 
 
+AUTOSCALER: Final = "HorizontalPodAutoscaler"
 _CONTROLLER_TYPES: Final = (
     ("apps/v1", "Deployment"),
     ("apps/v1", "ReplicaSet"),
@@ -49,6 +50,8 @@ _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "Node"): parse_node,
     ("v1", "Pod"): parse_pod_leniently,
     ("policy/v1", "PodDisruptionBudget"): _parse_pdb,
+    ("autoscaling/v1", AUTOSCALER): parse_autoscaler,
+    ("autoscaling/v2", AUTOSCALER): parse_autoscaler,
     ("apps/v1", "DaemonSet"): parse_daemon_set,
     ("v1", "PersistentVolumeClaim"): parse_volume_name,
     ("v1", "PersistentVolume"): None,
@@ -91,6 +94,8 @@ class SnapshotBuilder:
         self._others: list[Document] = []
         self._notes: list[str] = []
         self._timestamps: set[str] = set()
+        self.lists_autoscalers = False
+        """Whether an input without HorizontalPodAutoscalers shows that the cluster has none."""
 
     @property
     def graceful_drain(self) -> bool:
@@ -135,11 +140,12 @@ class SnapshotBuilder:
         inputs = inputs_of((*self._policies.values(), *self._others))
         pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
         inputs = replace(inputs, pools=pools)
+        fleet = _build_fleet(inputs, by_kind)
+        if by_kind[AUTOSCALER] or self.lists_autoscalers:
+            fleet = replace(fleet, scalers=tuple(by_kind[AUTOSCALER].values()))
         notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
         times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
-        return Snapshot(
-            _build_fleet(inputs, by_kind), replace(inputs, notes=notes), max(times, default=None)
-        )
+        return Snapshot(fleet, replace(inputs, notes=notes), max(times, default=None))
 
 
 def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:

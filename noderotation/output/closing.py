@@ -1,6 +1,6 @@
-"""Build the sentences and JSON fields about nodes that are closed to new Pods for ``spec.jobs``.
+"""Build the sentences and JSON fields about nodes that are closed to new Pods for their Jobs.
 
-A NodePool without that setting and without closed nodes gets neither.
+A NodePool without ``jobs.closeBefore`` and without closed nodes gets neither.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def closed_hours(lives: Iterable[SimulatedNode], plan: Plan) -> float:
 
 def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
     """Yield what closing nodes costs in a NodePool, and what the plan assumes about its Jobs."""
-    if pool.policy is None or pool.policy.jobs is None:
+    if pool.policy is None or pool.policy.jobs is None or not pool.policy.closes_ahead:
         return
     count = sum(any(attempt.closed for attempt in life.attempts) for life in pool.lives)
     if not count:
@@ -49,7 +49,7 @@ def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
 
 def summary_fields(plan: Plan) -> dict[str, object]:
     """Return the member of the plan's ``summary`` that sums the hours for which nodes are closed."""
-    has_jobs = any(pool.policy is not None and pool.policy.jobs for pool in plan.pools)
+    has_jobs = any(pool.policy is not None and pool.policy.closes_ahead for pool in plan.pools)
     return {"closedHours": closed_hours(plan.lives, plan)} if has_jobs else {}
 
 
@@ -101,5 +101,5 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         {"node": each.node, "nodeClaim": each.claim, "at": each.at}
         for each in status.planned_closings
     ]
-    has_jobs = status.policy is not None and status.policy.jobs is not None
+    has_jobs = status.policy is not None and status.policy.closes_ahead
     return {"closed": closed, "plannedClosings": planned} if closed or has_jobs else {}

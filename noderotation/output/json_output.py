@@ -195,6 +195,7 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "boundSeconds": rotation.bound,
         "successor": None if flight.successor is None else flight.successor.name,
         "canary": flight.is_canary,
+        "waiting": flight.lane.is_waiting,
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
     }
 
@@ -247,6 +248,10 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
             }
             for each in safety.skipped
         ],
+        "brokenWorkloads": [
+            {"workload": each.workload.title, "nodeClaim": each.claim, "cause": each.cause or None}
+            for each in safety.broken
+        ],
         "driftLoop": loop and {"nodeClaim": loop.probe.looping, "message": loop.message},
     }
 
@@ -262,5 +267,7 @@ def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
         "newImage": (halt.move.new and halt.move.new.image) or None,
         "lastGoodImage": halt.move.old.image or None,
         "firstMissedDeadline": halt.deadline,
+        "cause": halt.cause or None,
+        "trial": halt.trial or None,
         "message": describe_halt(status.pool, halt),
     }

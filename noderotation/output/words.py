@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Final
 from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.plan import Plan, PoolPlan
+from forecast.model.safety_status import describe_broken, describe_trial
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from forecast.wording import counted, local, roughly
+from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Policy
@@ -140,6 +142,8 @@ def reason(life: SimulatedNode, time_zone: tzinfo = UTC) -> str:
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
+    if rotation.trial:
+        return "rotated during the halt, as a trial of the changed image or template"
     parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
@@ -360,11 +364,16 @@ def underway(rotation: RotationProgress) -> str:
             " This rotation tests a new node image or NodePool template, so no other rotation "
             "starts."
         )
+    elif flight.lane.is_waiting:
+        successor += " The drain only waits for its remaining Pods, so unrelated nodes are rotated."
     return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
 
 
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
-    """Yield a line for each pending verification of a NodePool, and for its drift loop."""
+    """Yield a line for each pending verification and broken workload, for a trial and for a drift loop."""
+    if pool.safety.halt is not None and pool.safety.halt.trial:
+        yield describe_trial(pool.safety.halt)
+    yield from map(describe_broken, pool.safety.broken)
     for verification in pool.safety.verifications:
         yield _describe_verification(verification, now)
     if pool.safety.drift_loop is not None:
@@ -385,14 +394,13 @@ def _describe_verification(verification: PendingVerification, now: datetime) -> 
     left = verification.recovered_by - now
     limit = f"ends in {roughly(left)}" if left else "has passed"
     awaited = name_workloads(verification.awaited)
-    return (
-        f"{subject} noderotation is waiting for {awaited} to recover. The recoveryTimeout {limit}."
-    )
+    timeout = "time for a slow start" if verification.move.startups else "recoveryTimeout"
+    return f"{subject} noderotation is waiting for {awaited} to recover. The {timeout} {limit}."
 
 
 def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
     """Describe a skipped node: the reason, the Pods, and the time of the node's last chance."""
-    if node.last_chance is None and node.cause.code == Reason.JOB_PROTECTED:
+    if node.last_chance is None and node.cause.code in JOB_REASONS:
         outlook = "The rotation waits until the Job has finished."
     elif node.last_chance is None:
         outlook = "The node is not rotated until this problem is resolved."

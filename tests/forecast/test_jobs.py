@@ -74,10 +74,9 @@ def test_the_status_lists_a_closed_node_with_the_pods_that_it_waits_for() -> Non
     assert "has been closed to new Pods for 20m. Its rotation waits for Pod shop/report-a." in text
 
 
-def test_a_switch_in_the_jobs_section_is_not_sent_to_another_feature() -> None:
-    text = " ".join(run("check", policy(jobs={"enabled": True}), pool()).output.split())
-    assert "write `jobs: {}`" in text
-    assert "forcefulFallback" not in text
+def test_the_switch_in_the_jobs_section_is_valid() -> None:
+    done = run("check", policy(jobs={"enabled": True}), pool())
+    assert (done.exit_code, "enabled" in done.output) == (0, False)
 
 
 @pytest.mark.parametrize(("left", "closing"), [("44h", "30m"), ("100h", "49h13m1s")])

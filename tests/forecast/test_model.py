@@ -160,7 +160,7 @@ def test_pools_wait_for_each_other_where_they_share_a_workload(app: str, second:
 def test_a_strict_budget_makes_the_drain_take_its_whole_grace() -> None:
     plan = planned(policy(), pool(), A, pod("web", "a"), budget("web"))
     (rotation,) = plan["rotations"]
-    assert (rotation["drainStart"], rotation["end"]) == (at("2h39m"), at("3h39m"))
+    assert (rotation["drainStart"], rotation["end"]) == (at("2h5m"), at("3h5m"))
 
 
 @pytest.mark.parametrize(
@@ -192,10 +192,12 @@ def test_a_surge_in_flight_goes_on_and_its_successor_counts_once() -> None:
     assert (plan["rotations"][0]["start"], plan["rotations"][0]["end"]) == (at("-2m"), at("13m"))
 
 
-def test_a_drain_without_an_end_holds_the_pool() -> None:
+def test_a_drain_without_an_end_blocks_only_the_nodes_of_its_workload() -> None:
     draining = pool(marks=ours(active_rotation="z", active_rotation_state="draining"))
     old = node("z", "9h", grace=None, marks=ours(state="draining"), deleted="-1h")
-    plan = planned(policy(), draining, old, pod("web", "z", KEPT), A)
+    plan = planned(
+        policy(), draining, old, pod("web", "z", KEPT), A, pod("web", "a"), node("b", "21h")
+    )
     assert (missed(plan), plan["rotations"][0]["end"]) == ({"a": "DrainStuck"}, None)
 
 

@@ -94,7 +94,8 @@ def test_the_rotation_waits_until_a_protected_job_ends(
 
 def test_the_comparison_counts_the_jobs_that_each_side_kills() -> None:
     jobs = job_pod("a", "", ran="9h"), job_pod("b", ran="26h")
-    total = planned(policy(NIGHT), pool(), A, node("b", "45h"), *jobs)["comparison"]["total"]
+    rules = policy(NIGHT, jobs={"enabled": False})
+    total = planned(rules, pool(), A, node("b", "45h"), *jobs)["comparison"]["total"]
     assert (total["karpenterAlone"]["jobsKilled"], total["planned"]["jobsKilled"]) == (0, 1)
 
 

@@ -34,6 +34,7 @@ NIGHT = "02:00-06:00"
 A = node("a", "44h")
 """A node that is due now, and has the windows of November 2 and 3 before its deadline."""
 WEB = Workload("shop", "ReplicaSet", "web-5d8", ready=2)
+ROTATE = policy(NIGHT, safety={"onLastChance": "Rotate"})
 GOOD, BAD = Revision("ami-good"), Revision("ami-bad")
 
 
@@ -99,7 +100,7 @@ HAZARDS = {
 def test_a_node_with_a_hazard_waits_for_its_last_chance_while_the_next_node_goes(
     reason: str,
 ) -> None:
-    plan = planned(policy(NIGHT), pool(), A, node("b", "45h"), *HAZARDS[reason])
+    plan = planned(ROTATE, pool(), A, node("b", "45h"), *HAZARDS[reason])
     assert starts(plan) == "b 2 02:00, a 3 05:34"
     assert [each["lastChance"] for each in plan["rotations"]] == [False, True]
     assert finding(plan, reason)["nodeClaim"] == "a"
@@ -123,7 +124,7 @@ def test_a_hazard_delays_nothing_if_workload_checks_only_warn(reason: str) -> No
 
 def test_many_skipped_nodes_begin_early_enough_for_all_of_them_to_fit() -> None:
     objects = [each for name in "abcde" for each in (node(name, "44h"), pod(name, name, KEPT))]
-    plan = planned(policy(NIGHT), pool(), *objects)
+    plan = planned(ROTATE, pool(), *objects)
     assert missed(plan) == {}
     assert [each["start"][9] for each in plan["rotations"]] == ["2", "2", "3", "3", "3"]
 
@@ -159,7 +160,7 @@ def test_a_surge_in_progress_does_not_drain_a_node_on_which_a_protected_job_has_
 def test_a_timed_protection_delays_the_node_until_a_drain_would_outlast_it() -> None:
     protected = job_pod("a", "4h")
     protected["spec"]["terminationGracePeriodSeconds"] = 0
-    plan = planned(policy(NIGHT), pool(), A, protected)
+    plan = planned(policy(NIGHT, jobs={"enabled": False}), pool(), A, protected)
     assert (starts(plan), plan["rotations"][0]["lastChance"]) == ("a 2 03:00", False)
 
 
@@ -167,7 +168,7 @@ def test_a_timed_protection_delays_the_node_until_a_drain_would_outlast_it() -> 
 def test_only_a_pdb_that_never_opens_also_delays_the_next_node(
     pdb: Object, *, inherited: bool
 ) -> None:
-    plan = planned(policy(NIGHT), pool(), A, pod("web", "a"), pdb, flags="--for 16d")
+    plan = planned(ROTATE, pool(), A, pod("web", "a"), pdb, flags="--for 16d")
     assert [each["lastChance"] for each in plan["rotations"]] == [True, inherited]
 
 
@@ -202,7 +203,7 @@ def test_missing_pods_count_only_if_the_input_has_their_controller(
     controllers: list[Object], start: str
 ) -> None:
     pods = (pod("web", "a"), pod("web", "elsewhere"))
-    assert starts(planned(policy(NIGHT), pool(), A, *pods, *controllers)) == start
+    assert starts(planned(ROTATE, pool(), A, *pods, *controllers)) == start
 
 
 def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() -> None:
@@ -216,13 +217,13 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
     )
     told = status(*world)
     assert [(s["nodeClaim"], s["reason"], s["lastChanceAt"]) for s in told["skipped"]] == [
-        ("a", "PodProtected", at("29h34m")),
+        ("a", "PodProtected", at("28h18m")),
         ("b", "JobProtected", None),
     ]
     assert (told["reason"], told["candidates"], told["willExpire"]) == ("PodProtected", 0, 1)
     text = " ".join(run("status", *world).stdout.split())
     assert text.count("Pod shop/web-a") == 1
-    assert "From Tue 2026-11-03 05:34 UTC, the node cannot wait any longer" in text
+    assert "From Tue 2026-11-03 04:18 UTC, the node cannot wait any longer" in text
 
 
 # --- Halts ---
@@ -280,7 +281,7 @@ def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -
     world = (policy(suspend=True), pool("aaa"), HALTED, A)
     above_table = run("status", *world).stdout.partition("\nPOOL")[0]
     assert above_table.startswith('HALTED: NodePool "api"\n')
-    assert above_table.endswith("cause, run\n    noderotation resume api\n")
+    assert above_table.endswith("run\n    noderotation resume api\n")
     assert [fact for fact in FACTS if fact not in " ".join(above_table.split())] == []
     halt = status(*world)["halt"]
     assert halt.pop("message").startswith("Rotations are halted.")
@@ -291,6 +292,8 @@ def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -
         "newImage": "ami-bad",
         "lastGoodImage": "ami-good",
         "firstMissedDeadline": at("44h"),
+        "cause": None,
+        "trial": None,
     }
 
 

@@ -56,6 +56,7 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "halt": None,
         "verifications": [],
         "skipped": [],
+        "brokenWorkloads": [],
         "driftLoop": None,
     }
 

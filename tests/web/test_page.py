@@ -72,7 +72,7 @@ def test_the_mouse_and_the_keyboard_get_a_node_s_story(page: Page, example: str)
     page.goto(example)
     tip = page.get_by_role("tooltip")
     page.get_by_role("row", name="shop-9fq4d").hover()
-    expect(tip).to_contain_text("Drain ends: Thu 2026-11-05 06:39 CET")
+    expect(tip).to_contain_text("Drain ends: Thu 2026-11-05 05:23 CET")
     page.get_by_label("Find").first.focus()
     for key, name in (("Tab", "v7x4c"), ("ArrowDown", "z5qhd"), ("End", "p2gls")):
         page.keyboard.press(key)

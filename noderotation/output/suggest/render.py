@@ -16,6 +16,7 @@ from forecast.wording import counted, local
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.output.compact_yaml import yaml_lines
 from noderotation.output.layout import SCREEN, printable
@@ -73,7 +74,10 @@ def summary_text(suggestion: Suggestion) -> str:
     alike = defaultdict(list)
     for problem in suggestion.problems:
         alike[problem.outcome, problem.code].append(problem)
-    texts = [_describe_problems(suggestion, problems) for problems in alike.values()]
+    by_cause = defaultdict(list)
+    for problems in alike.values():
+        by_cause[_describe_cause(suggestion, problems)].append(_describe_outcome(problems))
+    texts = [" ".join((*outcomes, cause)) for cause, outcomes in by_cause.items()]
     texts += _describe_findings(suggestion)
     if any(each.advice == MORE_HOURS and each.outcome != "forced" for each in suggestion.problems):
         texts.append(MORE_HOURS)
@@ -119,7 +123,7 @@ def _dependent_pools(suggestion: Suggestion) -> list[str]:
     )
 
 
-def _describe_problems(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+def _describe_outcome(problems: Sequence[Problem]) -> str:
     places = ", ".join(
         f"{counted(len(each.nodes), 'node')} in {each.pool}" if each.nodes else each.pool
         for each in problems
@@ -127,8 +131,14 @@ def _describe_problems(suggestion: Suggestion, problems: Sequence[Problem]) -> s
     nodes = [node for each in problems for node in each.nodes]
     if len(nodes) == 1 and not nodes[0].generation:
         places = f"{nodes[0].claim.name} in {problems[0].pool}"
-    cause = _late_start(suggestion, problems) or causes.as_sentence(problems[0].meaning)
-    return f"{_HEADINGS[problems[0].outcome]}: {places}. {cause}"
+    return f"{_HEADINGS[problems[0].outcome]}: {places}."
+
+
+def _describe_cause(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+    # This cause often has two outcomes, which leave little room on the line.
+    if problems[0].code == Reason.DISRUPTION_NOT_ALLOWED:
+        return "A PDB allows no eviction."
+    return _late_start(suggestion, problems) or causes.as_sentence(problems[0].meaning)
 
 
 def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
