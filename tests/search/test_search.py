@@ -37,15 +37,16 @@ DISTURBANCES = {
     "a lane awaits recovery": 1, "drift": 1, "the last chance": 1, "a degraded workload": 1,
     "a verification times out": 0, "two lanes, a new image": 0,
     "a Job is running": 1, "a blocker that may end": 1, "a lasting blocker": 1,
-    "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 0,
+    "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
     "a workload is broken": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     # With two disturbances, these three beginnings take nine tenths of the time.
     DISTURBANCES |= {"idle": 1, "failed": 1, "running": 1}
-    # These two differ little from "the last chance" and "a lane awaits recovery".
-    DISTURBANCES |= {"a lasting blocker": 0, "a workload is broken": 0}
+    # These differ little from "the last chance", "a degraded workload" and "a lane awaits recovery".
+    DISTURBANCES |= {"a lasting blocker": 0, "a blocker that may end": 0}
+    DISTURBANCES |= {"a workload is broken": 0, "a workload is slow": 0}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))

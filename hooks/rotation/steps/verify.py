@@ -400,7 +400,8 @@ class _Verification:
             else None
         )
         # The request can still show the successor as Ready when the search for a proof finds it NotReady.
-        if may_be_unproven and proof is None and _is_not_ready(view, move.successor):
+        unproven = may_be_unproven and move.tests_revision and proof is None
+        if unproven and _is_not_ready(view, move.successor):
             return self._end_with(Setback(move, blames_nodes=True))
         recovered = move.recovered or view.now.replace(microsecond=0)
         # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
