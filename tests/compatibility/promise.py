@@ -61,8 +61,12 @@ def _widened(pattern: str | None) -> str | None:
 
 
 def _follows(rule: str, released: Iterable[str]) -> bool:
-    """Whether a CEL rule is a released one, or a released one that allows one more word."""
-    return any(re.fullmatch(rf"(self == '\w+' \|\| )?{re.escape(each)}", rule) for each in released)
+    """Whether a CEL rule is a released one, or a released one that allows one more word or a zero."""
+    return any(
+        re.fullmatch(rf"(self == '\w+' \|\| )?{re.escape(each)}", rule)
+        or (each, rule) == ("duration(self) >= duration('1us')", "duration(self) >= duration('0s')")
+        for each in released
+    )
 
 
 def _or(limit: float | None, none: float) -> float:

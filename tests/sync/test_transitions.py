@@ -40,6 +40,7 @@ AMONG_WRITES = {
     "VerificationFailed",
     "WorkloadNotRecovered",
     "RotationResumed",
+    "RotationWaiting",
     "WriteRefused",
     "PrePullCompleted",
     "PrePullFailed",
