@@ -19,6 +19,9 @@ from simulator.cluster.controller import Controller, Pace
 from simulator.cluster.controllers.builtin import builtin_controllers
 from simulator.cluster.httpapi import ApiServer
 from simulator.cluster.karpenter import Karpenter
+from simulator.cluster.karpenter.disruption.controller import Disruption
+from simulator.cluster.karpenter.node.evictions import Evictions
+from simulator.cluster.karpenter.provisioning.controller import Provisioning
 from simulator.cluster.metacontroller.stepped import SteppedMetacontroller
 from simulator.cluster.store.kinds import NAMESPACES
 from simulator.cluster.store.store import ObjectStore
@@ -33,6 +36,7 @@ NAMESPACES_AT_THE_START: Final = ("default", "kube-node-lease", "kube-public", "
 """What the real API server makes when it first starts."""
 MOST_AT_ONCE: Final = 50_000
 """Steps at one moment; more than this means that two of the parts undo each other for ever."""
+_POLLING: Final = frozenset({SteppedMetacontroller, Disruption, Evictions, Provisioning})
 
 
 class RestlessError(RuntimeError):
@@ -105,16 +109,23 @@ class EmbeddedCluster:
                 return True
         return False
 
-    def next_due(self) -> datetime | None:
-        """The next moment at which anybody has something to do."""
-        dues = [due for part in self._parts if (due := part.next_due()) is not None]
+    def next_due(self, next_poll: datetime | None = None) -> datetime | None:
+        """The next moment at which anybody has something to do. See :meth:`jump` for ``next_poll``."""
+        dues = [
+            max(due, next_poll) if next_poll and type(part) in _POLLING else due
+            for part in self._parts
+            if (due := part.next_due()) is not None
+        ]
         if self._scheduled:
             dues.append(self._scheduled[0][0])
         return min(dues, default=None)
 
-    def jump(self, latest: datetime) -> None:
-        """Move the clock to the next moment, or to ``latest`` when that comes before it."""
-        due = self.next_due()
+    def jump(self, latest: datetime, next_poll: datetime | None = None) -> None:
+        """Move the clock to the next moment, or to ``latest`` when that comes before it.
+
+        Resyncs and Karpenter's retries do not stop the clock before ``next_poll``, so they can come late.
+        """
+        due = self.next_due(next_poll)
         self.clock.advance_to(latest if due is None else min(due, latest))
         self._at_this_moment = 0
 

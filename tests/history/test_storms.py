@@ -22,18 +22,12 @@ from tests.scenarios.policies import policy
 from tests.soak.lanes import operators
 from tests.soak.lanes.operators import Operators
 from tests.soak.lanes.storm import Storm
-from tests.support.known_failures import KnownFailure, assert_no_problems, seed_cases
 from tests.support.sizes import sized
 
 FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "").partition("-")
-UNSEEN_CONSOLIDATION = KnownFailure(
-    "Karpenter removes an empty node during an outage of Metacontroller that is too short to count as a"
-    " gap. No sync sees the cause, and the embedded Karpenter emits no Event about it",
-    r"brief-\w+  Consolidated at [\d:]+: the outcome is wrong: .* 'outcome': 'Deleted', 'node'",
-)
-KNOWN_FAILURES = dict.fromkeys((104, 116, 122), UNSEEN_CONSOLIDATION)
-USUAL_SEEDS = sized((1, 102), soak=(1, 102, *KNOWN_FAILURES))
-"""In storm 102, a node ends unseen while the observed periods have no hole."""
+USUAL_SEEDS = sized((1, 102), soak=(1, 102, 104, 116, 122))
+"""In storm 102, a node ends unseen while the observed periods have no hole. In the later ones, only
+Karpenter's Event shows that a node was consolidated."""
 SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else USUAL_SEEDS
 BRIEF = "brief"
 """A NodePool whose nodes expire after a few minutes, and which Karpenter consolidates."""
@@ -96,7 +90,7 @@ def add_brief_pool(stage: HistoryStage) -> None:
 
 
 @pytest.mark.slow_except("1")
-@pytest.mark.parametrize("seed", seed_cases(SEEDS, KNOWN_FAILURES))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_records_match_the_observer(
     seed: int, record_property: Callable[[str, object], None]
 ) -> None:
@@ -124,4 +118,4 @@ def test_the_records_match_the_observer(
         for pool in stage.inventories():
             assert unfounded(periods(stage.gaps(pool, model.NOT_OBSERVED)), stage.outages) == []
             assert stage.gaps(pool, model.NOT_WRITTEN, model.NOT_GOVERNED) == []
-        assert_no_problems([one for pool in stage.inventories() for one in stage.differences(pool)])
+        assert [one for pool in stage.inventories() for one in stage.differences(pool)] == []

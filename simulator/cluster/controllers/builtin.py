@@ -9,7 +9,9 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
+from simulator.cluster.controllers.autoscalers import Autoscalers
 from simulator.cluster.controllers.budgets import Budgets
+from simulator.cluster.controllers.cronjobs import CronJobs
 from simulator.cluster.controllers.daemonsets import DaemonSets
 from simulator.cluster.controllers.deployments import Deployments
 from simulator.cluster.controllers.endpointslices import EndpointSlices
@@ -34,6 +36,8 @@ def builtin_controllers(
 ) -> list[Controller]:
     """Return one of each."""
     return [
+        Autoscalers(store, clock),
+        CronJobs(store, clock),
         Deployments(store, clock),
         ReplicaSets(store, clock),
         StatefulSets(store, clock),

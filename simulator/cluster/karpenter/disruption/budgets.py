@@ -12,9 +12,9 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
+from simulator.cluster.cron import cron_from
 from simulator.cluster.karpenter import names
 from simulator.cluster.karpenter.conditions import is_true
-from simulator.cluster.karpenter.disruption.cron import cron_from
 from simulator.cluster.karpenter.nodepool.template import disruption_of
 from simulator.cluster.karpenter.times import span_of
 from simulator.cluster.objects import name_of

@@ -24,7 +24,8 @@ from simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan
 from simulator.cluster.karpenter.provisioning.plans import Plans
 from simulator.cluster.karpenter.reconciler import Reconciler
 from simulator.cluster.objects import is_terminating, name_of, uid_of
-from simulator.cluster.store.kinds import NODECLAIMS, NODES
+from simulator.cluster.store.identity import stamp
+from simulator.cluster.store.kinds import EVENTS, NODECLAIMS, NODES
 
 if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
@@ -113,6 +114,7 @@ class Commands(Reconciler):
             claim = self.store.find(NODECLAIMS, "", name_of(candidate.claim))
             if claim is not None and uid_of(claim) == uid_of(candidate.claim):
                 self.store.delete(NODECLAIMS, "", name_of(claim), uid=uid_of(claim))
+                self.store.create(EVENTS, _terminating(claim, running.command, self.clock.now()))
 
     def _undo(self, running: _Running) -> None:
         for candidate in running.command.candidates:
@@ -125,6 +127,22 @@ def release(context: Context, node: Obj | None, claim: Obj) -> None:
     if node is not None and not is_terminating(node):
         context.store.modify(NODES, "", name_of(node), lambda obj: drop_taint(obj, names.DISRUPTED))
     context.set_conditions(claim, lambda conditions: conditions.clear(names.DISRUPTION_REASON))
+
+
+def _terminating(claim: Obj, command: Command, now: datetime) -> Obj:
+    """Return the Event with which Karpenter reports why it has deleted the NodeClaim."""
+    about = {"apiVersion": claim["apiVersion"], "kind": claim["kind"], "name": name_of(claim)}
+    return {
+        "metadata": {"name": f"{name_of(claim)}.{int(now.timestamp()):x}", "namespace": "default"},
+        "involvedObject": about | {"uid": uid_of(claim)},
+        "type": "Normal",
+        "reason": "DisruptionTerminating",
+        "message": f"Disrupting NodeClaim: {command.reason}",
+        "source": {"component": "karpenter"},
+        "count": 1,
+        "firstTimestamp": stamp(now),
+        "lastTimestamp": stamp(now),
+    }
 
 
 def _add_taint(node: Obj) -> None:

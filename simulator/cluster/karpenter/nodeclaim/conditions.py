@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
 
 POD_EVENTS_APART: Final = timedelta(seconds=10)
+PROVIDER_DRIFT: Final = "sandbox.noderotation.io/provider-drift"
+"""On a NodeClaim: a reason for drift that changes neither the image nor a hash, such as a security group."""
 
 
 class ClaimConditions(Reconciler):
@@ -145,7 +147,9 @@ def drift_of(pool: Obj, claim: Obj, image: str) -> str:
     requirements = requirements_from(template_of(pool).get("requirements") or [])
     if not all(requirement_holds(one, labels_of(claim), "") for one in requirements):
         return "RequirementsDrifted"
-    return "ImageDrifted" if image and claim["status"].get("imageID") != image else ""
+    if image and claim["status"].get("imageID") != image:
+        return "ImageDrifted"
+    return theirs.get(PROVIDER_DRIFT, "")
 
 
 def _note_drift(conditions: Conditions, reason: str) -> None:

@@ -1,4 +1,4 @@
-"""Cron schedules of disruption budgets, in UTC.
+"""Cron schedules of CronJobs and of NodePool disruption budgets, in UTC.
 
 Owns when one next hits. Five fields with lists, ranges, steps and names, and the @ words; as
 ``robfig/cron`` reads them (ParseStandard), which Karpenter uses.
