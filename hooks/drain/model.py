@@ -184,6 +184,8 @@ class Deployment:
     """The number of Pods that are ready but not yet available, because minReadySeconds has not passed."""
     unavailable: int = 0
     """The number of desired Pods that are not available (status.unavailableReplicas)."""
+    problem: str = ""
+    """Why the Deployment cannot create a Pod, from its ReplicaFailure condition."""
     # annotations
     revision: Revision = None
     restarted_at: Stamp = None

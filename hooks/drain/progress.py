@@ -33,6 +33,7 @@ from hooks.drain.tracking import (
 )
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
 
+_MAX_QUOTE_LENGTH: Final = 400
 RESYNC: Final = timedelta(seconds=10)
 """The longest interval between two syncs of a Deployment for which a rollout has been requested."""
 SHORT_RESYNC: Final = timedelta(seconds=2)
@@ -157,8 +158,8 @@ def _complete(view: View) -> Step:
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
         note = (
             f"The rollout requested at {view.tracking.stamp} was undone, probably by a GitOps"
-            " tool. No replacement is coming, so Pod"
-            f" {survivor.pod.name} can now be evicted. Configure your GitOps tool to"
+            " tool. No replacement is coming, so the graceful drain no longer delays the"
+            f" eviction of Pod {survivor.pod.name}. Configure your GitOps tool to"
             f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
         )
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
@@ -181,10 +182,15 @@ def _complete(view: View) -> Step:
 
 
 def _time_out(view: View) -> Step:
-    timeout = timeout_of(view.deployment, view.terms)
+    timeout, problem = timeout_of(view.deployment, view.terms), view.deployment.problem
+    cause = (
+        f'The Deployment reports "{problem[:_MAX_QUOTE_LENGTH]}"'
+        if problem
+        else "Check why the replacement Pod is not available"
+    )
     note = (
         f"The rollout requested at {view.tracking.stamp} did not complete within {format_span(timeout)}, so"
-        " the old Pod can now be evicted. Check why the replacement Pod is not available."
+        f" the graceful drain no longer delays the old Pod's eviction. {cause}."
     )
     return _end_with_event(view, Outcome.TIMEOUT, names.DRAIN_TIMEOUT, note, _elapsed(view))
 

@@ -36,7 +36,7 @@ from hooks.protocol.apps_shapes import (
     StrategyShape,
     TemplateShape,
 )
-from hooks.protocol.common_fields import READY, is_condition_true
+from hooks.protocol.common_fields import READY, is_condition_true, replica_failure
 from hooks.protocol.validation import adapter_for, from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 
@@ -140,6 +140,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         ready=ready,
         ready_not_available=ready - available,
         unavailable=status.get("unavailableReplicas") or 0,
+        problem=replica_failure(status.get("conditions")),
         revision=parse_revision(annotations.get(names.REVISION)),
         restarted_at=_parse_timestamp(annotations.get(names.DRAIN_RESTARTED_AT)),
         rolled_for=_parse_timestamp(annotations.get(names.DRAIN_ROLLED_FOR)),

@@ -10,7 +10,7 @@ from typing import NotRequired
 from pydantic import ConfigDict, StrictBool, StrictInt, with_config
 from typing_extensions import TypedDict
 
-from hooks.protocol.common_fields import ConditionShape, Name
+from hooks.protocol.common_fields import ConditionDetail, ConditionShape, Name
 from hooks.protocol.core_shapes import TolerationShape
 
 
@@ -127,6 +127,7 @@ class DeploymentStatus(TypedDict, total=False):
     readyReplicas: StrictInt | None
     availableReplicas: StrictInt | None
     unavailableReplicas: StrictInt | None
+    conditions: list[ConditionDetail] | None
 
 
 class DeploymentShape(TypedDict):

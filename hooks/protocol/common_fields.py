@@ -83,6 +83,16 @@ def is_condition_true(conditions: Iterable[ConditionShape] | None, kind: str) ->
     )
 
 
+def replica_failure(conditions: Iterable[ConditionDetail] | None) -> str:
+    """Return why a Deployment or a ReplicaSet cannot create a Pod, or "" if it reports no such failure."""
+    failures = (
+        each.get("message") or each.get("reason") or ""
+        for each in conditions or ()
+        if each["type"] == "ReplicaFailure" and each["status"] == CONDITION_TRUE
+    )
+    return next(failures, "")
+
+
 def transition_time(conditions: Iterable[ConditionDetail] | None, kind: str) -> ParsedTime:
     """Return the ``lastTransitionTime`` of the condition of type ``kind``, or None if there is none."""
     times = (each.get("lastTransitionTime") for each in conditions or () if each["type"] == kind)

@@ -8,7 +8,12 @@ from pydantic import StrictBool, StrictInt
 from typing_extensions import TypedDict
 
 from hooks.protocol import placement
-from hooks.protocol.common_fields import ConditionDetail, is_condition_true
+from hooks.protocol.common_fields import (
+    ConditionDetail,
+    is_condition_true,
+    replica_failure,
+    transition_time,
+)
 from hooks.protocol.core_shapes import ObjectMeta, SelectorShape
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.pods import Autoscaler, Controller
@@ -75,17 +80,15 @@ def parse_controller(kind: str, value: object) -> Controller:
     else:
         wanted = _one_if_unset(spec.get("replicas"))
         ready, existing = status.get("readyReplicas"), status.get("replicas")
-    failures = (
-        each.get("message") or each.get("reason") or ""
-        for each in status.get("conditions") or ()
-        if each["type"] == "ReplicaFailure" and each["status"] == "True"
-    )
+    conditions = status.get("conditions")
+    available = is_condition_true(conditions, "Available")
     return Controller(
         selector=placement.selector(spec.get("selector")),
         wanted=0 if shape["metadata"].get("deletionTimestamp") else wanted,
         ready=ready or 0,
         unready=max((existing or 0) - (ready or 0), 0),
-        problem=next(failures, ""),
+        problem=replica_failure(conditions),
+        unavailable_since=None if available else transition_time(conditions, "Available"),
     )
 
 

@@ -151,8 +151,8 @@ def test_complete_without_the_marker_is_not_begun() -> None:
 @pytest.mark.parametrize("deployment", [TRACKED, ROLLING, replace(TRACKED, paused=True)])
 def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
     note = (
-        f"The rollout requested at {STAMP} did not complete within 10m0s, so the old Pod can now be"
-        " evicted. Check why the replacement Pod is not available."
+        f"The rollout requested at {STAMP} did not complete within 10m0s, so the graceful drain no"
+        " longer delays the old Pod's eviction. Check why the replacement Pod is not available."
     )
     event = build_event(deployment, "GracefulDrainTimeout", STAMP, note, AT_THE_END)
     expected = ended(Stage.TIMED_OUT, Outcome.TIMEOUT, event, TIMEOUT)

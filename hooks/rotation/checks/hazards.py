@@ -285,5 +285,5 @@ def _degradation_hazards(
             else f"a group of {len(workloads)} related workloads"
         )
         why = f"{title}, which has only {ready} of {wanted} Pods Ready"
-        outlook = outlook_of_shortage(healths)
+        outlook = outlook_of_shortage(reader, workloads)
         yield _hazard(Reason.WORKLOAD_DEGRADED, pod, f"belongs to {why}", outlook)

@@ -41,9 +41,17 @@ def fails_on_new_node(
     new = {move.successor, *(claim.node_name for claim in new_claims(claims, move))} - {""}
     pods = pods_after_move(reader, move, workload)
     failing = [p for p in moved_pods(reader, move, workload) if not p.ready and p.node_name in new]
+    like_the_old_node = {claim.node_name for claim in claims if claim.revision == move.old}
+
+    def is_known_to_work(node: str) -> bool:
+        # A node from an earlier edit of the template can have the same fault as the new ones.
+        return node not in new and (
+            node in like_the_old_node or bool(ready_pods_to_move(reader.pods_on(node)))
+        )
+
     return (workload.finite and has_only_failed(reader, move, workload)) or any(
         not _is_the_only_one_not_to_start(reader, pod, workload)
-        and not version_fails_on_old_node(pod, pods, lambda node: node not in new)
+        and not version_fails_on_old_node(pod, pods, is_known_to_work)
         for pod in failing[:_MAX_PODS_EXAMINED]
     )
 

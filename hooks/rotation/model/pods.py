@@ -187,6 +187,8 @@ class Controller:
     unready: int = 0
     problem: str = ""
     """The message of the ``ReplicaFailure`` condition, which says why no Pod can be created."""
+    unavailable_since: ParsedTime = None
+    """Since when a Deployment's ``Available`` condition has been false."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,6 +64,15 @@ def test_a_version_that_is_ready_nowhere_and_fails_on_an_old_node_does_not_count
     assert is_evidence(*pods) is expected
 
 
+@pytest.mark.parametrize("others_run", [True, False])
+def test_a_failure_on_a_node_of_a_third_revision_clears_the_successor_only_if_that_node_works(
+    others_run: bool,
+) -> None:
+    claims = (*CLAIMS, claim("between", revision=Revision("ami-new", "earlier-template")))
+    pods = member(0, "between"), member(1, "new"), pod("web-0", "between", ready=others_run)
+    assert fails_on_new_node(reader_of(*pods, wanted={"db": 3}), claims, MOVE, DB) is not others_run
+
+
 @pytest.mark.parametrize(("node", "expected"), [("old", False), ("new", True)])
 def test_the_successor_stands_for_a_workload_that_is_too_large_to_list(
     node: str, expected: bool
