@@ -96,7 +96,7 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## bound the syncs and API calls that a rotation waits for, and print their time (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety twin
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 
@@ -117,7 +117,7 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (t
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
-soak: $(if $(SEEDS),,soak-tests soak-lanes soak-safety)
+soak: $(if $(SEEDS),,soak-tests soak-lanes twin)
 soak-tests: $(VENV)/.wheel ## run `make test` and `make test-slow` with all their random cases (part of soak)
 	NODEROTATION_SOAK=1 $(TESTS) --ignore=tests/soak $(ARGS)
 
@@ -126,8 +126,11 @@ soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten inject
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
-soak-safety: $(VENV)/.wheel ## simulate 10,000 rotations with bad images, degraded workloads, Jobs and deadlines (part of soak)
-	PYTHONPATH=. $(RUN) tests.soak.safety $(if $(SEED),--seed=$(SEED)) $(if $(ROTATIONS),--rotations=$(ROTATIONS))
+twin: $(VENV)/.wheel ## run 300 random clusters with and without noderotation, and compare the runs (part of soak)
+	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \
+		$(if $(ROTATIONS),--rotations=$(ROTATIONS)) $(ARGS)
+
+soak-safety: twin ## the same as `make twin`
 
 web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from simulator.verdict.case import Case
-from simulator.verdict.history import Change, Moment, Object
+from simulator.verdict.history import Moment, Object
 from simulator.verdict.queries import (
     POOL_LABEL,
     SURGE_CLAIM,
@@ -62,39 +62,6 @@ def before_the_deadline(case: Case) -> list[str]:
         if latest > deadline + SLACK
     ]
     return found
-
-
-def missed_deadlines(case: Case) -> set[str]:
-    """Return the names of the pool's NodeClaims that still existed after their deadline."""
-    clock = case.clock
-    if clock is None:
-        return set()
-    end = max(map(clock.of, case.changes))
-    return {
-        name
-        for name, last in _last_changes(case).items()
-        if (deadline := deadline_of(last.object)) is not None
-        and (clock.of(last) if last.type == "DELETED" else end) > deadline + SLACK
-    }
-
-
-def _last_changes(case: Case) -> dict[str, Change]:
-    claims = (one for one in case.changes if one.kind == "NodeClaim")
-    ordered = sorted(claims, key=lambda one: one.revision)
-    return {one.name: one for one in ordered if label(one.object, POOL_LABEL) == case.pool}
-
-
-def deadlines_met_before(case: Case, before: Case) -> list[str]:
-    """Return a breach for each NodeClaim that misses a deadline which it meets in the history ``before``.
-
-    Both histories must be the same up to the first rotation. Only the NodeClaims of that time are compared.
-    """
-    start = min((one.anchored.revision for one in (*case.rotations, *before.rotations)), default=0)
-    shared = {one.name for one in case.changes if one.kind == "NodeClaim" and one.revision < start}
-    lost = (missed_deadlines(case) & shared) - missed_deadlines(before)
-    return [
-        f"{name} missed a deadline that it meets without workload checks" for name in sorted(lost)
-    ]
 
 
 def _is_ours(case: Case, moment: Moment) -> bool:

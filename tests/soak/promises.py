@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf
@@ -9,8 +10,7 @@ from math import inf
 from simulator.cluster.objects import uid_of
 from simulator.cluster.scheduling.snapshot import node_name_of
 from simulator.verdict.checks import complaints
-from simulator.verdict.forcing import pod_key, pods_named_by
-from simulator.verdict.history import Change
+from simulator.verdict.history import Change, Object
 from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
 from simulator.verdict.recovery import Workload, workload_of
 from simulator.verdict.rotations import rotations
@@ -23,6 +23,18 @@ MAY_WAIT = "PodsMayWait"
 TOO_SMALL = "SurgeClampBandExceeded"
 """The Warning that the successor may be too small. It excuses the Pods that it names, for that cause only."""
 _NO_CAPACITY = ("Insufficient ", "Too many pods")
+_NAMED_POD = re.compile(r"\bPod ([a-z0-9-]+/[a-z0-9.-]*[a-z0-9])")
+
+
+def pod_key(pod: Object) -> str:
+    """Return the Pod's namespace and name as an Event's message has them, such as "shop/web-0"."""
+    return f"{pod['metadata'].get('namespace', '')}/{pod['metadata']['name']}"
+
+
+def pods_named_by(event: Object) -> set[str]:
+    """Return the :func:`pod_key` of each Pod that the Event names, if the Event is a Warning."""
+    is_warning = event.get("type") == "Warning"
+    return set(_NAMED_POD.findall(event.get("message", ""))) if is_warning else set()
 
 
 def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:

@@ -7,7 +7,7 @@ way, so the run is red both when it fails in another way and when it passes.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import pytest
@@ -43,8 +43,3 @@ def assert_no_problems(problems: Sequence[str]) -> None:
     """Fail the test if there are any problems."""
     if problems:
         raise Problems(problems)
-
-
-def seed_cases(seeds: Iterable[int], known: Mapping[int, KnownFailure]) -> list[object]:
-    """Return the seeds as the parameters of a test, with a mark on those that are known to fail."""
-    return [pytest.param(seed, marks=known[seed].xfail if seed in known else ()) for seed in seeds]

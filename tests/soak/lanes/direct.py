@@ -51,7 +51,7 @@ class Replica:
     """One life of a hook server, which begins with its sweep."""
 
     def __init__(self, stage: DirectStage) -> None:
-        connection = _Connection("", urllib3.PoolManager(), lambda: None, respond=stage.call_api)
+        connection = stage.connect()
         settings = read_settings(stage.environment)
         assert prepare_cluster(settings, connection, stage.now()) is None
         self._at_exit: list[Callable[[], None]] = []
@@ -98,6 +98,10 @@ class DirectStage(EmbeddedStage):
     def __exit__(self, *_: object) -> None:
         super().__exit__()
         self._folder.cleanup()
+
+    def connect(self) -> Connection:
+        """Return a server's connection to the API server."""
+        return _Connection("", urllib3.PoolManager(), lambda: None, respond=self.call_api)
 
     def call_hook(self, path: str, body: bytes) -> Reply:
         """What Metacontroller gets for a call."""

@@ -1,0 +1,135 @@
+"""The means with which an entry of the catalogue creates its workload, and changes it over time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from functools import partial
+
+from simulator.cluster.controllers.kubelets import RUN_FOR
+from simulator.cluster.objects import is_terminating, labels_of, name_of, namespace_of
+from simulator.cluster.store.store import StoreEvent
+from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.stage import Object
+from tests.twin.clusters import DAY, MONDAY, POOL, go
+from tests.twin.timeline import LASTING, NEEDS
+
+LARGE, SMALL = "2500m", "400m"
+"""CPU requests. A node has capacity for one large Pod and three small ones."""
+Action = Callable[[], object]
+
+
+def annotated(key: str, value: str | None) -> Object:
+    return {"metadata": {"annotations": {key: value}}}
+
+
+class App:
+    """One workload, in a namespace of its own."""
+
+    def __init__(self, stage: EmbeddedStage, name: str) -> None:
+        self.name, self.api, self.now = name, stage.api, stage.now
+        self._cluster = stage.cluster
+        self.api.apply_objects(
+            {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+        )
+
+    def declare(self, *, needs: int = 1, lasting: bool = False) -> None:
+        """Record the truth for the verdict. See :data:`NEEDS` and :data:`LASTING`."""
+        facts = {NEEDS: str(needs), LASTING: "true" if lasting else None}
+        self.api.patch("Namespace", self.name, {"metadata": {"annotations": facts}})
+
+    def create(self, version: str, kind: str, spec: Object, **metadata: object) -> None:
+        metadata = {"name": self.name, "namespace": self.name} | metadata
+        self.api.apply_objects(
+            {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}
+        )
+
+    def change(self, kind: str, **spec: object) -> None:
+        self.api.patch(kind, self.name, {"spec": spec}, self.name)
+
+    def template(
+        self, cpu: str = LARGE, annotations: Mapping[str, str] | None = None, **spec: object
+    ) -> Object:
+        """Return a Pod template. The image has the name of the workload."""
+        container = {"name": "main", "image": self.name, "resources": {"requests": {"cpu": cpu}}}
+        return {
+            "metadata": {"labels": {"app": self.name}, "annotations": dict(annotations or {})},
+            "spec": {"nodeSelector": {"pool": POOL}, "containers": [container], **spec},
+        }
+
+    def task(self, runs: timedelta, cpu: str = SMALL, *, protected: bool = False) -> Object:
+        """Return the template of a Pod that runs to completion."""
+        protection = {"karpenter.sh/do-not-disrupt": "true"} if protected else {}
+        return self.template(cpu, {RUN_FOR: go(runs), **protection}, restartPolicy="Never")
+
+    def deploy(
+        self, replicas: int = 1, template: Object | None = None, kind: str = "Deployment"
+    ) -> None:
+        """Create a service that is down while it has no Ready Pod."""
+        template = template or self.template()
+        labels = labels_of(template)
+        spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
+        if kind == "StatefulSet":
+            spec |= {"serviceName": self.name, "podManagementPolicy": "Parallel"}
+        self.create("apps/v1", kind, spec, name=labels.get("member", self.name))
+        self.declare()
+
+    def budget(self, *, owned: bool = False, **limit: int) -> None:
+        """Create a PDB over all Pods of the workload."""
+        spec = {"selector": {"matchLabels": {"app": self.name}}, **limit}
+        self.create("policy/v1", "PodDisruptionBudget", spec, **(self._owner if owned else {}))
+
+    def run_pod(self, template: Object) -> None:
+        """Create a Pod that a custom controller owns, and does not recreate."""
+        name = f"{self.name}-{int(self.now().timestamp())}"
+        self.create("v1", "Pod", template["spec"], name=name, **template["metadata"], **self._owner)
+
+    @property
+    def _owner(self) -> Object:
+        owner = {"apiVersion": "example.com/v1", "kind": "Custom", "name": self.name}
+        return {"ownerReferences": [owner | {"uid": self.name, "controller": True}]}
+
+    def pods(self) -> list[Object]:
+        pods = self.api.find("Pod", labelSelector=f"app={self.name}")
+        return [pod for pod in pods if not is_terminating(pod)]
+
+    def annotate(self, thing: Object, key: str, value: str | None) -> None:
+        """Annotate an object, unless it is gone."""
+        if self.api.find_one(thing["kind"], name_of(thing), namespace_of(thing)):
+            self.api.patch(
+                thing["kind"], name_of(thing), annotated(key, value), namespace_of(thing)
+            )
+
+    def after(self, span: timedelta, action: Action) -> None:
+        def act() -> None:
+            action()
+
+        self._cluster.at(self.now() + span, act)
+
+    def daily(self, time: timedelta, action: Action) -> None:
+        def repeat() -> None:
+            action()
+            self.after(DAY, repeat)
+
+        self.after((MONDAY + time - self.now()) % DAY, repeat)
+
+    def watch(self, kind: str, change: str, action: Callable[[Object], object]) -> Action:
+        """React to changes of Nodes or of the workload's objects. Return a function that ends the watch."""
+
+        def listen(event: StoreEvent) -> None:
+            wanted = event.resource.kind == kind and event.type == change
+            if wanted and namespace_of(event.obj) in {"", self.name}:
+                self.after(timedelta(0), partial(action, event.obj))
+
+        self._cluster.store.listeners.append(listen)
+        return partial(self._cluster.store.listeners.remove, listen)
+
+    def when(self, happens: Callable[[Object], object], span: timedelta, action: Action) -> None:
+        """Act once, ``span`` after any Pod of the cluster has first met the condition."""
+
+        def listen(event: StoreEvent) -> None:
+            if event.resource.kind == "Pod" and happens(event.obj):
+                self._cluster.store.listeners.remove(listen)
+                self.after(span, action)
+
+        self._cluster.store.listeners.append(listen)

@@ -1,0 +1,70 @@
+"""Describes a cluster of the twin test: one NodePool, its maintenance windows, and what happens in it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from tests.scenarios.stage import Object
+    from tests.twin.apps import App
+
+POOL = "twin"
+MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
+MONDAY = datetime(2026, 12, 7, tzinfo=UTC)
+"""The midnight at which every cluster begins."""
+EVERY_DAY = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+
+
+class Period(NamedTuple):
+    start: datetime
+    end: datetime
+
+
+class Arrival(NamedTuple):
+    """A situation of the catalogue, and how long after :data:`MONDAY` it begins."""
+
+    name: str
+    situation: Callable[[App], None]
+    after: timedelta = 14 * HOUR
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """Everything that is the same in both runs, and the settings of the run with noderotation."""
+
+    arrivals: Sequence[Arrival]
+    duration: timedelta = 16 * DAY
+    lifetime: timedelta = 14 * DAY
+    grace: timedelta | None = HOUR
+    consolidation: str = "WhenEmpty"
+    days: Sequence[str] = ("Wed", "Sat")
+    hours: tuple[int, int] = (1, 5)
+    exclusion: Period | None = None
+    features: Object = field(default_factory=dict)
+    """The fields of the policy's ``spec`` that do not have their default."""
+    graceful_drain: bool = False
+    seed: int = 0
+
+    @property
+    def end(self) -> datetime:
+        return MONDAY + self.duration
+
+    @cached_property
+    def windows(self) -> list[Period]:
+        """The windows that are not excluded, until the last node's expiry. Exclusions are whole days."""
+        days = (MONDAY + n * DAY for n in range((self.duration + self.lifetime).days + 2))
+        return [
+            Period(day + self.hours[0] * HOUR, day + self.hours[1] * HOUR)
+            for day in days
+            if EVERY_DAY[day.weekday()] in self.days
+            if not (self.exclusion and self.exclusion.start <= day < self.exclusion.end)
+        ]
+
+
+def go(span: timedelta) -> str:
+    """Return the span as a Go duration."""
+    return f"{span.total_seconds():.0f}s"

@@ -1,0 +1,123 @@
+"""Runs a cluster on the embedded cluster, with Karpenter alone or with the real hooks."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from datetime import datetime, timedelta
+from functools import partial
+from urllib.parse import urlsplit
+
+from typing_extensions import override
+
+from hooks.cluster import transport
+from hooks.settings import Only, read_settings
+from hooks.wiring import build_eviction_app
+from simulator.cluster.controller import Pace
+from simulator.cluster.store.store import StoreEvent
+from simulator.demo import installation
+from simulator.wsgiserver import WsgiServer
+from tests.scenarios.manifests import Shape, node_class, node_pool
+from tests.scenarios.policies import stamp
+from tests.scenarios.stage import Object
+from tests.soak.lanes.direct import DirectStage
+from tests.twin.apps import App
+from tests.twin.clusters import HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, go
+from tests.twin.timeline import Timeline
+
+PACE = Pace(register=timedelta(seconds=52), pod_start=timedelta(seconds=15), spread=0)
+"""A node is Ready a minute after its NodeClaim was created, and a Pod 15 seconds after it was scheduled."""
+_LONGEST_POLL_DELAY = 10 * MINUTE
+"""The longest time without a sync while noderotation may start a rotation or close a node."""
+
+
+def play(cluster: Cluster, *, alone: bool = False, exact: bool = False) -> Timeline:
+    """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
+    with _Stage(cluster) as stage, ExitStack() as stack:
+        stage.cluster.clock.advance_to(MONDAY)
+        stage.api.apply_objects(*_node_pool(cluster))
+        if not alone:
+            stage.api.apply_objects(_policy(cluster), installation.controller(stage.hooks_url))
+            if cluster.graceful_drain:
+                stack.callback(stage.install_graceful_drain().die)
+        for arrival in cluster.arrivals:
+            stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
+        while stage.now() < cluster.end:
+            if not stage.cluster.step():
+                stage.cluster.jump(cluster.end, None if exact else stage.next_poll())
+        return Timeline(cluster, stage.cluster.store.events_after(0), stage.deleted)
+
+
+class _Stage(DirectStage):
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(POOL, pace=PACE, seed=cluster.seed)
+        self.deleted: set[str] = set()
+        self._windows = cluster.windows
+        self._lead = 3 * HOUR * ("jobs" in cluster.features)
+        self._changed = MONDAY
+        self.cluster.store.listeners.append(self._note_change)
+
+    @override
+    def _install_controllers(self) -> None:
+        """Leave the installation to :func:`play`."""
+
+    @override
+    def call_api(self, request: transport.Request) -> transport.Response:
+        response = super().call_api(request)
+        _, found, claim = urlsplit(request.url).path.partition("/nodeclaims/")
+        if found and request.method == "DELETE" and response.status == 200:
+            self.deleted.add(claim)
+        return response
+
+    def install_graceful_drain(self) -> WsgiServer:
+        unused = {f"NODEROTATION_TLS_{which}_FILE": which for which in ("CERT", "KEY")}
+        settings = read_settings(unused, Only.EVICTION)
+        server = WsgiServer(build_eviction_app(settings, self.connect(), self.now), https=True)
+        server.start()
+        self.cluster.services[installation.SERVICE] = server.url
+        self.api.apply_objects(
+            installation.drain_controller(self.hooks_url), installation.webhook()
+        )
+        return server
+
+    def begin(self, arrival: Arrival) -> None:
+        arrival.situation(App(self, arrival.name))
+
+    def next_poll(self) -> datetime:
+        """Return the time of the next resync or retry. The longer nothing has changed, the later it is."""
+        now = self.now()
+        opens = next(window.start for window in self._windows if window.end > now)
+        latest = max(now + _LONGEST_POLL_DELAY, opens - self._lead)
+        return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
+
+    def _note_change(self, event: StoreEvent) -> None:
+        if event.resource.kind != "Event":
+            self._changed = event.at
+
+
+def _node_pool(cluster: Cluster) -> tuple[Object, Object]:
+    grace = None if cluster.grace is None else go(cluster.grace)
+    one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
+    pool = node_pool(POOL, Shape(lifetime=go(cluster.lifetime), grace=grace, allowed=one_type))
+    pool["spec"]["disruption"] = {
+        "consolidationPolicy": cluster.consolidation,
+        "consolidateAfter": "5m",
+        # Without the first budget, Karpenter would roll a bad image out to every node, in both runs.
+        "budgets": [{"nodes": "0", "reasons": ["Drifted"]}, {"nodes": "10%"}],
+    }
+    machines = node_class(POOL)
+    machines["spec"]["image"] = "first"
+    return machines, pool
+
+
+def _policy(cluster: Cluster) -> Object:
+    start, end = (f"{hour:02}:00" for hour in cluster.hours)
+    window = {"timezone": "UTC", "days": list(cluster.days), "start": start, "end": end}
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": [window], **cluster.features}
+    if excluded := cluster.exclusion:
+        spec["exclusions"] = [{"start": stamp(excluded.start), "end": stamp(excluded.end)}]
+    return {
+        "apiVersion": "noderotation.io/v1alpha1",
+        "kind": "RotationPolicy",
+        "metadata": {"name": POOL},
+        "spec": spec,
+    }

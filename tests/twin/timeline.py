@@ -1,0 +1,214 @@
+"""The history of one run, and what it says about each node and each Pod."""
+
+from __future__ import annotations
+
+import json
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import cached_property
+from operator import attrgetter
+
+from typing_extensions import override
+
+from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.controllers.kubelets import READY_AFTER
+from simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    controller_ref,
+    is_terminating,
+    labels_of,
+    name_of,
+    namespace_of,
+    uid_of,
+)
+from simulator.cluster.store.storage import StoreEvent
+from tests.twin.clusters import Cluster
+
+NEEDS = "example.com/needs"
+"""On a Namespace: its workload is down while it has fewer Ready Pods than this."""
+LASTING = "example.com/lasting"
+"""On a Namespace: its workload's Pods can never be evicted."""
+DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+
+
+def node_of(pod: Obj) -> str:
+    return str(pod["spec"].get("nodeName", ""))
+
+
+def is_work(pod: Obj) -> bool:
+    """Return whether the Pod is unfinished, and belongs to a workload other than a DaemonSet."""
+    is_daemon = (controller_ref(pod) or {}).get("kind") == "DaemonSet"
+    return "app" in labels_of(pod) and not is_daemon and pod["status"]["phase"] != "Succeeded"
+
+
+def is_service(pod: Obj) -> bool:
+    return is_work(pod) and pod["spec"].get("restartPolicy") != "Never"
+
+
+def is_serving(pod: Obj) -> bool:
+    return is_true(pod, "Ready") and not is_terminating(pod)
+
+
+def time_of(thing: Obj, field: str = "creationTimestamp") -> datetime:
+    return datetime.fromisoformat(thing["metadata"][field])
+
+
+def is_protected(pod: Obj, at: datetime) -> bool:
+    """Return whether the Pod's ``do-not-disrupt`` applies at that time."""
+    value, started = annotations_of(pod).get(DO_NOT_DISRUPT), pod["status"].get("startTime")
+    if value is None or value == "true" or started is None:
+        return value is not None
+    return at < datetime.fromisoformat(started) + timedelta(seconds=int(value.removesuffix("s")))
+
+
+class Life(list[StoreEvent]):
+    """All versions of one object."""
+
+    def first(self, test: Callable[[Obj], object]) -> StoreEvent | None:
+        return next((each for each in self if test(each.obj)), None)
+
+    def before(self, at: datetime) -> Obj | None:
+        """Return the object as it was just before that time, or None if it did not exist."""
+        index = bisect_left(self, at, key=attrgetter("at"))
+        return self[index - 1].obj if index and self[index - 1].type != "DELETED" else None
+
+
+@dataclass(frozen=True)
+class Drain:
+    """The end of one node."""
+
+    claim: Life
+    node: str
+    at: datetime
+    gone: datetime
+    deadline: datetime
+    rotated: bool
+    """Whether noderotation deleted the NodeClaim, other than as the unused successor of a rollback."""
+
+    @property
+    def expired(self) -> bool:
+        return not self.rotated and self.at >= self.deadline
+
+    @override
+    def __str__(self) -> str:
+        return f"NodeClaim {name_of(self.claim[0].obj)} (deleted {self.at:%a %d %b %H:%M})"
+
+
+@dataclass(frozen=True)
+class Stop:
+    """A Pod that a drain has stopped. ``pod`` is its last version before that."""
+
+    pod: Obj
+    at: datetime
+    drain: Drain
+    forced: bool
+    """Whether the Pod was deleted in spite of its PDB or its ``do-not-disrupt``."""
+    killed: bool
+    """Whether the Pod lost work: it ran to completion, or it was already using its own grace period."""
+
+    @property
+    def app(self) -> str:
+        return namespace_of(self.pod)
+
+    @override
+    def __str__(self) -> str:
+        return f"Pod {name_of(self.pod)} on {self.drain}"
+
+
+class Timeline:
+    """Every change in a cluster. ``deleted`` are the NodeClaims that noderotation has deleted."""
+
+    def __init__(
+        self, cluster: Cluster, changes: Sequence[StoreEvent], deleted: Collection[str]
+    ) -> None:
+        self.cluster, self.changes, self._deleted = cluster, changes, deleted
+        self._lives: dict[str, dict[str, Life]] = defaultdict(lambda: defaultdict(Life))
+        for change in changes:
+            self._lives[change.resource.kind][uid_of(change.obj)].append(change)
+
+    def lives(self, kind: str) -> Collection[Life]:
+        return self._lives[kind].values()
+
+    def before(self, kind: str, at: datetime, app: str | None = None) -> list[Obj]:
+        """Return the objects of a kind as they were just before that time."""
+        found = filter(None, (life.before(at) for life in self.lives(kind)))
+        return [each for each in found if app in {None, namespace_of(each)}]
+
+    def end_of(self, life: Life) -> datetime:
+        return life[-1].at if life[-1].type == "DELETED" else self.cluster.end
+
+    def declared(self, key: str) -> dict[str, str]:
+        """Return a fact that the catalogue has recorded, by workload."""
+        spaces = (life[-1].obj for life in self.lives("Namespace"))
+        return {name_of(e): annotations_of(e)[key] for e in spaces if key in annotations_of(e)}
+
+    def messages(self, reason: str) -> list[str]:
+        """Return the messages of the Events with this reason."""
+        events = (life[0].obj for life in self.lives("Event"))
+        return [each["message"] for each in events if each["reason"] == reason]
+
+    def is_halted(self, at: datetime) -> bool:
+        (pool,) = self.before("NodePool", at)
+        record = json.loads(annotations_of(pool).get("noderotation.io/verification-failed", "{}"))
+        return bool(record.get("count", 0) >= self.failure_threshold)
+
+    @property
+    def failure_threshold(self) -> int:
+        return int(self.cluster.features.get("safety", {}).get("failureThreshold", 1))
+
+    def is_blocked(self, pod: Obj, at: datetime) -> bool:
+        """Return whether a PDB or ``do-not-disrupt`` forbids the Pod's eviction."""
+        budgets = self.before("PodDisruptionBudget", at, namespace_of(pod))
+        return is_protected(pod, at) or any(not e["status"]["disruptionsAllowed"] for e in budgets)
+
+    @cached_property
+    def bad_nodes(self) -> dict[str, Life]:
+        """The Nodes on which no workload becomes Ready, by name."""
+        bad = (life for life in self.lives("Node") if READY_AFTER in annotations_of(life[-1].obj))
+        return {name_of(life[0].obj): life for life in bad}
+
+    @cached_property
+    def drains(self) -> list[Drain]:
+        return [
+            Drain(
+                life,
+                node,
+                deleted.at,
+                self.end_of(life),
+                time_of(deleted.obj) + self.cluster.lifetime,
+                name_of(deleted.obj) in self._deleted and not self._was_unused(node),
+            )
+            for life in self.lives("NodeClaim")
+            if (deleted := life.first(is_terminating))
+            if (node := deleted.obj.get("status", {}).get("nodeName"))
+        ]
+
+    def _was_unused(self, node: str) -> bool:
+        pods = (life for life in self.lives("Pod") if is_work(life[0].obj))
+        return not any(node_of(life[-1].obj) == node for life in pods)
+
+    @cached_property
+    def stops(self) -> list[Stop]:
+        return list(self._stops())
+
+    def _stops(self) -> Iterator[Stop]:
+        drains, grace = {drain.node: drain for drain in self.drains}, self.cluster.grace
+        for life in self.lives("Pod"):
+            deleted, drain = life.first(is_terminating), drains.get(node_of(life[-1].obj))
+            if deleted is None or drain is None or not is_work(deleted.obj):
+                continue
+            pod, ends = life.before(deleted.at), time_of(deleted.obj, "deletionTimestamp")
+            if pod is None:
+                continue
+            if deleted.at >= drain.at:
+                # Karpenter forces a Pod so that the Pod's grace period ends with the node's.
+                timed_out = grace is not None and ends >= drain.at + grace - timedelta(seconds=2)
+                evicted = is_true(deleted.obj, "DisruptionTarget")
+                forced = timed_out and not evicted and self.is_blocked(pod, deleted.at)
+                yield Stop(pod, deleted.at, drain, forced, not is_service(pod) and is_serving(pod))
+            elif grace is not None and self.end_of(life) > drain.at and ends > drain.at + grace:
+                yield Stop(pod, drain.at + grace, drain, forced=False, killed=True)

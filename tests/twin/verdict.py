@@ -1,0 +1,211 @@
+"""The rules that hold in every cluster. They read only the history, and use no code of ``hooks``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    is_terminating,
+    labels_of,
+    name_of,
+    namespace_of,
+)
+from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
+from tests.twin.timeline import (
+    LASTING,
+    Drain,
+    Stop,
+    Timeline,
+    is_protected,
+    is_service,
+    is_serving,
+    is_work,
+    node_of,
+    time_of,
+)
+
+_CLOSED = "noderotation.io/closed"
+_TURN = 30 * MINUTE
+"""The part of a window that one rotation may use, with its verification and its cooldown."""
+_SAMPLE = 5 * MINUTE
+
+
+def breaches(ours: Timeline, alone: Timeline) -> list[str]:
+    """Return every breach of a rule in the run with noderotation."""
+    rules = {
+        "forced": _forced_pods(ours, alone),
+        "killed": _killed_jobs(ours),
+        "expired": _healthy_nodes_that_expired(ours),
+        "halted": _halts_without_cause(ours),
+        "spread": _cost_of_bad_nodes(ours),
+        "timing": _untimely_rotations(ours),
+    }
+    return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
+
+
+def _last_window(cluster: Cluster, deadline: datetime) -> Period:
+    """Return the usable part of the last window in which a rotation can start and finish by the deadline."""
+    pulls = cluster.features.get("prePull", {}).get("enabled", False)
+    last_start = deadline - (cluster.grace or HOUR) - (27 if pulls else 17) * MINUTE
+    start, end = max(each for each in cluster.windows if each.start + MINUTE <= last_start)
+    return Period(start, min(end, last_start))
+
+
+def _is_last_chance(run: Timeline, drain: Drain) -> bool:
+    return drain.at >= _last_window(run.cluster, drain.deadline).start
+
+
+def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
+    anyway = {stop.app for stop in alone.stops if stop.forced}
+    for stop in (stop for stop in ours.stops if stop.forced and stop.drain.rotated):
+        if stop.app not in anyway and not _was_lasting(ours, stop):
+            yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
+        # The graceful drain can open a PDB, so a forced Pod is not always foreseen.
+        foreseen = ours.is_blocked(stop.pod, stop.drain.at) and not ours.cluster.graceful_drain
+        if foreseen and not any(name_of(stop.pod) in each for each in ours.messages("LastChance")):
+            yield f"{stop} was forced, and no Warning named it"
+
+
+def _was_lasting(run: Timeline, stop: Stop) -> bool:
+    if stop.app in run.declared(LASTING):
+        return True
+    if is_protected(stop.pod, stop.at):
+        return is_service(stop.pod) and is_protected(stop.pod, stop.drain.deadline)
+    (budget,) = run.before("PodDisruptionBudget", stop.at, stop.app)
+    closed = datetime.fromisoformat(budget["status"]["conditions"][0]["lastTransitionTime"])
+    return stop.drain.at - closed >= 7 * DAY
+
+
+def _killed_jobs(run: Timeline) -> Iterator[str]:
+    for stop in (stop for stop in run.stops if stop.killed):
+        drain = stop.drain
+        if drain.rotated and stop.forced:
+            yield f"the protected {stop} was killed"
+        elif drain.rotated and not _is_last_chance(run, drain):
+            yield f"{stop} was killed before the node's last window"
+        elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in _closed(
+            run, drain.at
+        ):
+            yield f"{stop} was killed, because Karpenter consolidated the closed node"
+
+
+def _closed(run: Timeline, at: datetime) -> set[str]:
+    return {name_of(e) for e in run.before("Node", at) if _CLOSED in labels_of(e)}
+
+
+def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
+    """Yield each expired node whose last window had time for it, beside the rotations that took place."""
+    for drain in (drain for drain in run.drains if drain.expired):
+        window = _last_window(run.cluster, drain.deadline)
+        if drain.claim[0].at >= window.start:
+            continue
+        others = sum(each.rotated and window.start <= each.at <= window.end for each in run.drains)
+        free = _time_without_obstacle(run, drain.node, window)
+        if free > (others + 1) * _TURN:
+            yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
+
+
+def _time_without_obstacle(run: Timeline, node: str, window: Period) -> timedelta:
+    free, closable = timedelta(0), window.start + _SAMPLE
+    for number in range(1, (window.end - window.start) // _SAMPLE + 1):
+        at = window.start + number * _SAMPLE
+        if (closed := _closed(run, at)) and node not in closed:
+            closable = at + _SAMPLE
+        pods = [pod for pod in run.before("Pod", at) if node_of(pod) == node and is_work(pod)]
+        # Closing the node would have kept a later Job away, so such a Job is no excuse.
+        pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
+        short = _short_of_pods(run, at)
+        if not run.is_halted(at) and not any(
+            is_terminating(pod) or run.is_blocked(pod, at) or namespace_of(pod) in short
+            for pod in pods
+        ):
+            free += _SAMPLE
+    return free
+
+
+def _short_of_pods(run: Timeline, at: datetime) -> set[str]:
+    """Return the workloads that have a Pod that is not Ready."""
+    pods = run.before("Pod", at)
+    return {namespace_of(pod) for pod in pods if is_work(pod) and not is_serving(pod)}
+
+
+def _broken(run: Timeline, at: datetime) -> set[str]:
+    """Return the workloads with a Pod that cannot start, although the workload has run before."""
+    worked = {namespace_of(life[0].obj) for life in run.lives("Pod") if life.first(is_serving)}
+    pods = (pod for pod in run.before("Pod", at) if is_work(pod) and not is_serving(pod))
+    return {namespace_of(pod) for pod in pods if at - time_of(pod) > 10 * MINUTE} & worked
+
+
+def _halts_without_cause(run: Timeline) -> Iterator[str]:
+    """Yield a halt that begins without a cause, or that costs a whole window after its cause has ended."""
+
+    def has_cause(at: datetime, workloads: int) -> bool:
+        bad = any(life.before(at) for life in run.bad_nodes.values())
+        return bad or len(_broken(run, at)) >= workloads
+
+    (pool,) = run.lives("NodePool")
+    for at in sorted({change.at for change in pool} - {pool[0].at}):
+        begins = not run.is_halted(at) and run.is_halted(at + timedelta.resolution)
+        if begins and not has_cause(at, 2):
+            yield f"the NodePool was halted on {at:%a %d %b %H:%M}, although its nodes were good"
+    for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
+        if all(run.is_halted(at) and not has_cause(at, 1) for at in (start, end)):
+            yield f"the NodePool was still halted on {start:%a %d %b}, although nothing was broken"
+            return
+
+
+def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
+    """Return the rotations that stopped a Ready Pod whose replacement then came onto a bad node."""
+    pods = (life[-1].obj for life in run.lives("Pod"))
+    victims = [pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes]
+
+    def replaces(pod: Obj, stop: Stop) -> bool:
+        during = stop.drain.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
+        return during and namespace_of(pod) == stop.app
+
+    stops = (stop for stop in run.stops if stop.drain.rotated and is_serving(stop.pod))
+    lost = {s.drain.node: s.drain for s in stops if any(replaces(pod, s) for pod in victims)}
+    return list(lost.values())
+
+
+def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
+    if len(lost := nodes_lost_to_bad_nodes(run)) > run.failure_threshold:
+        yield f"a bad revision cost {', '.join(map(str, lost))}"
+
+
+def _untimely_rotations(run: Timeline) -> Iterator[str]:
+    """Yield each rotation that started outside the windows, or that gained nothing."""
+    cluster = run.cluster
+    for drain in (drain for drain in run.drains if drain.rotated):
+        started = _start_of(run, drain)
+        window = max(each for each in cluster.windows if each.start <= started)
+        if started >= window.end:
+            yield f"the rotation of {drain} started outside the windows"
+        may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(started)
+        if may_follow_drift and is_true(drain.claim[-1].obj, "Drifted"):
+            continue
+        own, next_one = (
+            _last_window(cluster, end).start
+            for end in (drain.deadline, drain.at + cluster.lifetime)
+        )
+        if drain.claim[0].at >= window.start:
+            yield f"{drain} was rotated in the window of its creation"
+        elif window.start < own and next_one <= own:
+            yield f"{drain} was rotated early, although its successor has the same last window"
+
+
+def _start_of(run: Timeline, drain: Drain) -> datetime:
+    """Return when the NodePool last began to name the NodeClaim as an active rotation."""
+    (pool,) = run.lives("NodePool")
+    name, started, was_named = name_of(drain.claim[0].obj), drain.at, False
+    for change in (change for change in pool if change.at <= drain.at):
+        annotations = annotations_of(change.obj).items()
+        named = any(key.endswith("active-rotation") and value == name for key, value in annotations)
+        if named and not was_named:
+            started = change.at
+        was_named = named
+    return started
