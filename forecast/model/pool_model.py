@@ -61,7 +61,8 @@ class PoolModel:
         ready_times = (c.created + self.attempts.surge_time for c in obs.claims if not c.ready)
         self.evidence = evidence.with_nodes_ready_at(max(ready_times, default=obs.now), obs.now)
         self.canaries = CanaryPredictor(obs, policy, self.evidence)
-        self.closing = None if policy.jobs is None else ClosingPredictor(obs, policy.jobs)
+        closes = policy.closes_ahead or any(node.closed for node in obs.nodes)
+        self.closing = ClosingPredictor(obs, policy.jobs) if policy.jobs and closes else None
         self.hazards = HazardPredictor(policy, self.closing)
         self.ahead = (
             AheadPredictor(self.state, quick=assumed.quick) if policy.rotate_ahead else None

@@ -51,6 +51,7 @@ class PoolSimulator:
         self._lives = NodeLives(self._model)
         self._rotations = Rotations(self._model, self._lives)
         self._gave_way_at: datetime | None = None
+        self._is_open, self._boundary = False, obs.now
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
         """Add the NodePool's existing nodes. Return the list to which the simulation adds the future ones."""
@@ -72,14 +73,21 @@ class PoolSimulator:
         model.state.awaited = awaited
         if was_awaited not in {None, awaited}:
             model.wake_waiting_pools()
-        is_open = cause is not None and open_occurrence(model.policy.windows, now) is not None
-        model.delays.record(cause if is_open else None, now)
-        if cause is not None:
-            model.schedule_sync(next_schedule_boundary(model.policy, now))
+        if cause is not None and self._boundary <= now:
+            boundary = next_schedule_boundary(model.policy, now)
+            model.schedule_sync(boundary)
+            self._boundary = boundary or now
+            self._is_open = open_occurrence(model.policy.windows, now) is not None
+        model.delays.record(cause if self._is_open else None, now)
 
     def _free_lane(self) -> Lane | None:
-        model = self._model
-        return free_lane(model.state.lanes.values(), model.policy.parallelism)
+        lanes, parallelism = tuple(self._model.state.lanes.values()), self._model.policy.parallelism
+        # The usual case needs no search: no lane waits or stands in, and at most one is free.
+        if len(lanes) == parallelism and not any(lane.is_waiting for lane in lanes):
+            free = [lane for lane in lanes if lane.anchor is None]
+            if len(free) <= 1:
+                return next(iter(free), None)
+        return free_lane(lanes, parallelism)
 
     def _has_candidates(self) -> bool:
         """Return whether any node is queued, after updating which nodes are queued for an early rotation."""

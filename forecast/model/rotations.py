@@ -151,8 +151,23 @@ class Rotations:
             # A lane that stood in for a waiting one keeps its place until its cooldown is over.
             rested = add_clamped(now, model.policy.cooldown_after)
             self._verify(lane.number, replace(lane.moving, workloads=()), now, rested)
-        model.schedule_sync(now)
+        model.schedule_sync(self._next_sync_after(node.rotation))
         model.wake_waiting_pools()
+
+    def _next_sync_after(self, rotation: Attempt | None) -> datetime:
+        """Return when a sync can first change anything after an attempt has ended. Fewer syncs save time."""
+        model, now = self._model, self._model.now
+        if (
+            rotation is None
+            or rotation.start <= model.obs.now
+            or rotation.trial
+            or rotation.waits_from
+        ):
+            return now
+        if model.policy.exclusions or len(model.state.lanes) > 1:
+            return now
+        # During the cooldown, the queue is delayed for the same cause as during the rotation.
+        return add_clamped(now, model.policy.cooldown_after)
 
     def _verify(self, number: int, move: Move, recovered: datetime, until: datetime) -> None:
         """Keep a verification in the lane until the given time. Its workloads recover at ``recovered``."""

@@ -21,7 +21,6 @@ from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.steps.halt import is_still_broken
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +70,8 @@ def broken_workloads_of(fleet: Fleet, pool: Pool) -> Iterator[Broken]:
     """Yield the workloads that have still not recovered from a rotation of the NodePool."""
     # The hook server updates its record only during a maintenance window.
     for each in pool.unrecovered.broken:
+        from hooks.rotation.steps.halt import is_still_broken  # noqa: PLC0415 - few plans need it
+
         with suppress(ReadError):
             if not is_still_broken(fleet, each.workload, each.started):
                 continue

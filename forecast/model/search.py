@@ -58,6 +58,7 @@ class SimulatedSearch:
         self.skipped: list[tuple[SimulatedNode, StartBlocker]] = []
         """The nodes that did not pass the checks, each with the reason."""
         self.next_last_chance: datetime | None = None
+        self._candidates: dict[str, Candidate] = {}
 
     def choose(self, queue: Iterable[SimulatedNode]) -> tuple[Selection, StartBlocker | None]:
         """Return the selection, and the reason why the selected node can get no successor, if any."""
@@ -69,9 +70,11 @@ class SimulatedSearch:
 
     def candidate(self, claim: Claim) -> Candidate:
         """Return the input for the checks of a simulated node."""
+        if claim.name in self._candidates:
+            return self._candidates[claim.name]
         situation, node = self.situation, self.cluster.simulated_nodes[claim.name]
         mode = mode_for(situation.policy, claim, situation.now)
-        candidate = _Candidate(
+        candidate = self._candidates[claim.name] = _Candidate(
             situation, self.cluster, self.reservations, claim, mode, life=node, search=self
         )
         candidate.workloads = node.load.workloads

@@ -75,7 +75,8 @@ class PolicyModel(BaseModel):
     fields.
     """
 
-    model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
+    # Only the outermost model needs a validator, and building the others would slow every command down.
+    model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
 
     @model_validator(mode="before")
     @classmethod
@@ -282,7 +283,7 @@ class PolicySpec(PolicyModel):
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
     rotate_ahead: bool | None = Field(default=None, alias="rotateAhead")
     strategy: Literal["Surge", "Recreate"] | None = None
-    surge: Surge = Surge()
+    surge: Surge = Field(default_factory=Surge.model_construct)
     safety: SafetySpec | None = None
     pre_pull: PrePullSpec = Field(default=PrePullSpec(), alias="prePull")
     jobs: JobsSpec | None = None

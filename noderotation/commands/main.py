@@ -88,6 +88,8 @@ def main() -> None:
     Usage messages show the name of the executable, or ``kubectl noderotation`` if it runs as a kubectl
     plugin.
     """
+    # pydantic would otherwise read the metadata of every installed package.
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
     with ExitStack() as stack:
         if sys.argv[1:2] in (["plan"], ["suggest"]):
             # These commands keep nearly all of their objects, so garbage collection only costs time.

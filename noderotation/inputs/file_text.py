@@ -12,6 +12,8 @@ import re
 import zlib
 from typing import IO, Final
 
+_EXPONENT_THRESHOLD: Final = 10**21
+"""The magnitude from which Go writes a whole number with an exponent and no longer reads it as an integer."""
 MIB: Final = 2**20
 _GZIP: Final = b"\x1f\x8b"
 _UNPACK: Final = "Unpack the archive, and pass the files or their folder."
@@ -118,3 +120,12 @@ def _encoding_of(data: bytes) -> str:
     if nulls == [False, True, False, True]:
         return "utf-16-le"
     return "utf-16-be" if nulls == [True, False, True, False] else "utf-8-sig"
+
+
+def whole_if_possible(number: float) -> int | float:
+    """Convert a whole number such as 3.0 to an int, as kubectl does when it converts YAML to JSON.
+
+    A number with a fractional part stays a float, and so does a very large number.
+    """
+    # From _EXPONENT_THRESHOLD upwards, Go writes a number with an exponent instead of as an integer.
+    return int(number) if number.is_integer() and abs(number) < _EXPONENT_THRESHOLD else number

@@ -19,6 +19,8 @@ from typing import Any, Final, TypeAlias
 
 import yaml
 
+from noderotation.inputs.file_text import whole_if_possible
+
 _Event: TypeAlias = Any
 """One of PyYAML's event classes, which share no typed interface."""
 
@@ -40,8 +42,6 @@ _WORDS: Final = {
     for spelling in (word, word.title(), word.upper())
 }
 _MERGE_KEY: Final = "<<"
-_EXPONENT_THRESHOLD: Final = 10**21
-"""The magnitude from which Go writes a whole number with an exponent and no longer reads it as an integer."""
 _MAX_DEPTH: Final = 200
 _MAX_ALIASED_VALUES: Final = 10_000_000
 """How many values the aliases of a text may stand for. A few nested aliases can stand for billions."""
@@ -50,15 +50,6 @@ _MAX_ALIASED_VALUES: Final = 10_000_000
 def load_documents(text: str) -> Iterator[tuple[int, object]]:
     """Yield the line (counted from 0) and the value of each YAML document. Raise YAMLError for bad YAML."""
     return _Builder(text).documents()
-
-
-def whole_if_possible(number: float) -> int | float:
-    """Convert a whole number such as 3.0 to an int, as kubectl does when it converts YAML to JSON.
-
-    A number with a fractional part stays a float, and so does a very large number.
-    """
-    # From _EXPONENT_THRESHOLD upwards, Go writes a number with an exponent instead of as an integer.
-    return int(number) if number.is_integer() and abs(number) < _EXPONENT_THRESHOLD else number
 
 
 class _Builder:
