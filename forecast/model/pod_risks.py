@@ -51,9 +51,9 @@ EXPLANATIONS: Final = MappingProxyType(
         JOB_INTERRUPTED: (
             Meaning("a Job's Pod is killed if it is still running when its node is drained"),
             (
-                "A rotation waits for Jobs until the node's last chance, unless the RotationPolicy turns"
-                " that wait off. If the node expires first, only a longer terminationGracePeriod gives a"
-                " Pod with do-not-disrupt more time."
+                "Let noderotation rotate the node, because by default a rotation waits for Jobs until the"
+                " node's last chance. If the node expires first, only a longer terminationGracePeriod gives"
+                " a Pod with do-not-disrupt more time."
             ),
         ),
         PDB_EXHAUSTED: (

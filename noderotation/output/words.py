@@ -409,6 +409,8 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
     else:
         begins = local(node.last_chance, time_zone)
         outlook = f"From {begins}, the node cannot wait any longer and will be rotated anyway."
+        if node.cause.code == Reason.JOB_RUNNING:
+            outlook = f"The rotation waits for that, but only until {begins}."
     detail = causes.with_period(node.cause.detail)
     return f"NodeClaim {node.claim} is skipped ({node.cause.code}). {detail} {outlook}"
 

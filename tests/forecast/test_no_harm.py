@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -22,6 +23,7 @@ from tests.forecast.dumps import (
     run,
     starts,
 )
+from tests.forecast.served import run_on, serving
 from tests.forecast.test_safety import (
     FAILURE,
     HAZARDS,
@@ -76,6 +78,16 @@ def test_a_blocker_that_may_end_is_not_forced(objects: list[Object], doubt: str)
     assert doubt in plan["missed"][0]["message"]
     assert doubt in skipped["message"]
     assert ("add hpa" in skipped["message"]) == (objects is SINGLE)
+
+
+@pytest.mark.parametrize("command", ["status", "status api"])
+@pytest.mark.parametrize("apps", [[], ["other", "web"]])
+def test_the_cluster_shows_whether_it_has_an_autoscaler(
+    tmp_path: Path, command: str, apps: list[str]
+) -> None:
+    with serving([policy(NIGHT), pool(), A, *SINGLE, *map(autoscaler, apps)]) as server:
+        text = " ".join(run_on(server, tmp_path, command).split())
+    assert ("web can add a Pod" if apps else "will be rotated anyway") in text
 
 
 def test_a_lasting_blocker_is_forced_inside_the_last_window() -> None:

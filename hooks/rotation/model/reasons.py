@@ -211,7 +211,8 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.REFUSED,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a PodDisruptionBudget allows no disruption of a Pod on the node",
-        advice="Repair the workload's unready Pods, or change the PodDisruptionBudget to allow one eviction."
+        advice="If Pods of the workload are not Ready, repair them. Otherwise change the PodDisruptionBudget"
+            " or the number of replicas to allow one eviction."
             " If a database operator or another controller relaxes the PodDisruptionBudget when a drain"
             " starts, add a selector for its labels to safety.operatorManagedBudgets in the RotationPolicy.",
         event_advice="Repair or scale up the workload, or change the PodDisruptionBudget so that it allows"
