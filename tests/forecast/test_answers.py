@@ -87,7 +87,7 @@ def ask(flags: str, *objects: Object) -> tuple[int, str]:
         (
             "--workload shop/job/report",
             0,
-            "Job shop/report is interrupted if it is still running on",
+            "Job shop/report is not interrupted in the next 3d.",
         ),
     ],
 )

@@ -131,6 +131,8 @@ def test_a_pod_that_runs_to_completion_is_awaited(
     assert [e["code"] for e in plan["findings"] if "Job" in e["code"]] == [
         "JobInterrupted"
     ] * killed
+    answer = run("plan --for 3d --workload shop/report", policy(NIGHT, **spec), pool(), A, step)
+    assert ("is interrupted if it is still running" in answer.stdout) == killed
 
 
 def test_a_terminating_pod_is_awaited_until_a_drain_would_outlast_it() -> None:

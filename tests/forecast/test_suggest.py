@@ -206,7 +206,7 @@ def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
     done = run("suggest", *world, policy(safety={"workloadChecks": "Warn"}))
     assert (done.exit_code, "safety" in done.stdout) == (1, False)
     assert "# Will expire: a in api. The Node has the annotation" in done.stderr
-    assert "nodes in api. A PodDisruptionBudget allows no disruption" in done.stderr
+    assert "nodes in api. A PDB allows no eviction" in done.stderr
 
 
 def test_an_expiry_before_the_first_window_is_told_from_a_lasting_problem() -> None:
