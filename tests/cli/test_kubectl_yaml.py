@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from noderotation.inputs.kubectl_yaml import load_documents, whole_if_possible
+from noderotation.inputs.file_text import whole_if_possible
+from noderotation.inputs.kubectl_yaml import load_documents
 
 
 def read(text: str) -> object:
