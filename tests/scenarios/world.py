@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from simulator.verdict.queries import POOL_LABEL, SURGE_FOR, is_leaving, is_ready
+from simulator.verdict.queries import POOL_LABEL, SURGE_FOR, is_leaving, is_ready, node_of
 from tests.scenarios.manifests import (
     NAMESPACE,
     WORKLOADS,
@@ -76,6 +76,14 @@ class World:
         """Wait until it is as it should be."""
         what = f"{self.size} nodes of pool {self.name} with all Pods Ready"
         self.place.wait_until(what, self.is_settled, SETTLING)
+        # A Node accepts Pods before Karpenter has written its name into the NodeClaim.
+        self.place.wait_until(
+            f"the NodeClaims of {self.name} name their Nodes", self._is_registered
+        )
+
+    def _is_registered(self) -> bool:
+        claims = self.api.find("NodeClaim", labelSelector=f"{POOL_LABEL}={self.name}")
+        return {pod["spec"].get("nodeName") for pod in self.pods()} <= set(map(node_of, claims))
 
     def is_settled(self) -> bool:
         """Whether as many nodes as needed are Ready, and every workload Pod is Ready."""

@@ -9,6 +9,7 @@ from functools import partial
 from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.podstatus import is_pull_failing
 from simulator.cluster.objects import name_of, uid_of
+from simulator.verdict.history import Change
 from simulator.verdict.queries import CLOSED, annotation, is_ready, label, node_of
 from tests.scenarios.apps import RACES, begin_apps, begin_members, budget_over
 from tests.scenarios.driver import SETTLED_FOR, RotationDriver
@@ -265,8 +266,10 @@ def _await_end(driver: RotationDriver, *claims: str) -> None:
 
 
 def _claim_of(driver: RotationDriver, pod: Object) -> str:
-    world = driver.world
-    return next(c for c in world.claims() if node_of(world.claim(c)) == pod["spec"]["nodeName"])
+    def names_the_node(change: Change) -> bool:
+        return driver.is_claim(change, None) and node_of(change.object) == pod["spec"]["nodeName"]
+
+    return driver.stage.wait_for(f"the NodeClaim of {name_of(pod)}", names_the_node).name
 
 
 def _still_run(stage: Stage, pods: list[Object]) -> bool:
