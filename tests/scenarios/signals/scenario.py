@@ -134,10 +134,25 @@ class Signals:
     def _an_attempt_fails_and_the_next_one_succeeds(self) -> None:
         driver = self.driver
         (claim,) = driver.originals
+        node = driver.world.node_of(claim)["metadata"]["name"]
+        (pod,) = (one["metadata"]["name"] for one in driver.world.pods())
+        self._hold("Node", node)
         failed = driver.state("failed", claim)
         self._comes("it has failed", {"retry_count": 1.0, "reason": "BackingOff"})
         driver.world.register_after("0s")
         driver.state("pending", claim, after=failed.revision)
+        # With the short timeout, a busy Karpenter would cause further Warnings about the placeholder.
+        driver.amend(surge={"readyTimeout": "5m", "retryBackoff": "5m"})
+        # If the old node were gone before the moved Pod is Ready, the log would report a wait.
+        self.stage.wait_until(
+            "the moved Pod is Ready",
+            lambda: any(is_ready(p) and p["metadata"]["name"] != pod for p in driver.world.pods()),
+        )
+        self.stage.wait_until(
+            "Karpenter has removed its own finalizer",
+            lambda: self.stage.api.get("Node", node)["metadata"]["finalizers"] == [HELD],
+        )
+        self._let_go("Node", node)
         self._finish(claim)
         self._comes("it was rotated", {"reason": "NoCandidate"})
 
