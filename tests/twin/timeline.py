@@ -210,5 +210,5 @@ class Timeline:
                 evicted = is_true(deleted.obj, "DisruptionTarget")
                 forced = timed_out and not evicted and self.is_blocked(pod, deleted.at)
                 yield Stop(pod, deleted.at, drain, forced, not is_service(pod) and is_serving(pod))
-            elif grace is not None and self.end_of(life) > drain.at and ends > drain.at + grace:
-                yield Stop(pod, drain.at + grace, drain, forced=False, killed=True)
+            elif grace is not None and self.end_of(life) >= drain.at and ends > drain.at + grace:
+                yield Stop(pod, self.end_of(life), drain, forced=False, killed=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hooks.rotation.checks.drain_blockers import join_for_event
 from hooks.rotation.checks.hazards import Hazard, health_unknown
-from hooks.rotation.health.controllers import REVISION_HASH_LABEL, version_of
+from hooks.rotation.health.controllers import REVISION_HASH_LABEL, ready_pods_to_move, version_of
 from hooks.rotation.health.evidence import version_fails_on_old_node
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
@@ -61,7 +61,10 @@ def _fails_there(reader: Reader, claim: Claim, old: Pod, new: Pod, host: Node) -
 
     def is_old(name: str) -> bool:
         revision = _revision_of(reader, reader.node(name))
-        return revision == claim.revision or revision != _revision_of(reader, host)
+        if revision == claim.revision or revision != _revision_of(reader, host):
+            return True
+        # Once the node with the stuck Pod has been rotated, the rollout is stuck on that node's successor.
+        return bool(ready_pods_to_move(reader.pods_on(name)))
 
     siblings = (pod for pod in pods if _owner(pod) == _owner(new))
     return not version_fails_on_old_node(new, siblings, is_old)

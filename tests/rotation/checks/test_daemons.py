@@ -28,6 +28,7 @@ def agent(node: str, version: str, *, ready: bool = False) -> Pod:
         pytest.param([agent("other", "2")], False, id="it fails on an old node too"),
         pytest.param([agent("foreign", "2")], False, id="it fails outside Karpenter too"),
         pytest.param([agent("also-new", "2")], True, id="it fails on the new revision only"),
+        pytest.param([agent("also-new", "2"), pod("web-0", "also-new")], False, id="on one in use"),
         pytest.param([agent("other", "1")], True, id="the old version fails on an old node"),
         pytest.param([agent("other", "2"), agent("foreign", "2", ready=True)], True, id="it runs"),
         pytest.param([agent("other", "2")] * 500, True, id="too many Pods to tell"),
