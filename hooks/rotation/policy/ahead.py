@@ -156,6 +156,7 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
     """Return the time from which a rotation would save each node. Nodes that cannot be saved are left out."""
     time, calendar = backlog.time, backlog.timetable.calendar
     lifetime, free, times = backlog.timetable.schedule.expire_after, min(backlog.lanes).at, {}
+    longest = backlog.timetable.schedule.max_rotation_time
     for each in backlog.at_stake:
         last = time.last_open(each.latest)
         if last is None:
@@ -167,7 +168,11 @@ def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
             # If the wait for the next window outlasts several lives, it is enough to save one of them.
             wait = later - each.latest
             lives = lifetime if wait <= lifetime else -(-wait // lifetime) * lifetime
-            at = max(at, min(add_clamped(later, each.expiry - each.latest - lives), each.due))
+            saves = add_clamped(later, each.expiry - each.latest - lives)
+            # Like any rotation for age, an early one must give the successor a later last window.
+            following = calendar.next_usable(add_clamped(each.expiry, -longest))
+            gains = add_clamped(following, longest - lives)
+            at = max(at, min(max(saves, gains), each.due))
         if max(at, free) <= last:
             times[each.name] = at
     return times
