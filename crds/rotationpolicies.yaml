@@ -534,8 +534,8 @@ spec:
                       description: >-
                         What noderotation does if a node is about to expire but is not safe to drain, for
                         example because of a PodDisruptionBudget. Auto (the default) rotates the node in its
-                        last maintenance window only if Karpenter would have to force the same drain: the
-                        blocker will not end by itself, or the node expires within two hours. Rotate always
+                        last maintenance window only if Karpenter would have to force the same drain, because
+                        the blocker is not expected to end before the node expires. Rotate always
                         rotates the node. Expire leaves the node for Karpenter to delete when it expires.
                       type: string
                       enum: [Auto, Rotate, Expire]

@@ -103,7 +103,8 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
             why = (
                 f"is Terminating, and its grace period lasts until {format_timestamp(pod.ends_by)}"
             )
-            in_time = Outlook(NEVER, "the grace period ends before Karpenter would stop the Pod")
+            doubt = "the grace period ends before Karpenter would stop the Pod"
+            in_time = Outlook(NEVER, doubt, expected_to_end=True)
             outlook = LASTING if pod.ends_by > forced_by_karpenter(claim) else in_time
             found.append(_hazard(Reason.JOB_RUNNING, pod, why, outlook))
     return found
@@ -131,7 +132,9 @@ def forcible_from(hazards: Sequence[Hazard], safety: Safety, claim: Claim) -> da
         return ALWAYS
     expiry = deadline(claim)
     imminent = NEVER if expiry is None else add_clamped(expiry, -IMMINENT_EXPIRY)
-    return min(imminent, max((each.outlook.lasting_from for each in hazards), default=ALWAYS))
+    outlooks = (each.outlook for each in hazards)
+    times = (min(e.lasting_from, NEVER if e.expected_to_end else imminent) for e in outlooks)
+    return max(times, default=ALWAYS)
 
 
 def queued_for(policy: Policy, claim: Claim, hazards: Sequence[Hazard], now: datetime) -> Queued:

@@ -34,15 +34,18 @@ class Outlook(NamedTuple):
 
     lasting_from: datetime = NEVER
     doubt: str = ""
+    expected_to_end: bool = False
+    """Whether a timer, an operator or an autoscaler ends the blocker, so that every further hour can help."""
 
 
 LASTING: Final = Outlook(ALWAYS)
 UNKNOWN: Final = Outlook(NEVER, "noderotation cannot tell whether the problem will last")
 
 
-def outlook_of_age(since: ParsedTime, doubt: str) -> Outlook:
+def outlook_of_age(since: ParsedTime, doubt: str, *, expected_to_end: bool = False) -> Outlook:
     """Return the outlook of a blocker that has been there without a break since the given time."""
-    return Outlook(add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER, doubt)
+    lasting_from = add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER
+    return Outlook(lasting_from, doubt, expected_to_end)
 
 
 def outlook_of_shortage(reader: Reader, workloads: Sequence[Workload]) -> Outlook:
@@ -72,7 +75,8 @@ def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:
     known = pod.do_not_disrupt == names.TRUE or isinstance(pod.started, datetime)
     if known and do_not_disrupt_blocker(pod, forced):
         return LASTING
-    return Outlook(NEVER, "the protection ends before Karpenter would delete the Pod")
+    doubt = "the protection ends before Karpenter would delete the Pod"
+    return Outlook(NEVER, doubt, expected_to_end=True)
 
 
 def forced_by_karpenter(claim: Claim) -> datetime:
@@ -83,48 +87,48 @@ def forced_by_karpenter(claim: Claim) -> datetime:
 
 def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget], now: datetime) -> Outlook:
     """Return the outlook of the PDB that refuses a Pod's eviction, or of the several PDBs that match it."""
-    if len(budgets) > 1:
-        times = (each.created for each in budgets if isinstance(each.created, datetime))
-        doubt = next(filter(None, map(_operator_doubt, budgets)), "")
-        return outlook_of_age(max(times, default=None), doubt) if doubt else LASTING
-    (budget,) = budgets
+    times = (each.created for each in budgets if isinstance(each.created, datetime))
+    since = max(times, default=None) if len(budgets) > 1 else budgets[0].changed
+    if owner := next((each.owner for each in budgets if each.owner), ""):
+        doubt = f"the PodDisruptionBudget's owner, {owner}, may change it"
+        return outlook_of_age(since, doubt, expected_to_end=True)
     try:
-        doubt = _why_budget_may_open(reader, budget, now)
+        return LASTING if len(budgets) > 1 else _outlook_as_written(reader, budgets[0], now)
     except ReadTimeoutError:
         raise
     except ReadError as error:
         doubt = (
             f"noderotation cannot tell whether the PodDisruptionBudget will open (error: {error})"
         )
-    return outlook_of_age(budget.changed, doubt) if doubt else LASTING
+        return outlook_of_age(since, doubt)
 
 
-def _operator_doubt(budget: Budget) -> str:
-    return budget.owner and f"the PodDisruptionBudget's owner, {budget.owner}, may change it"
-
-
-def _why_budget_may_open(reader: Reader, budget: Budget, now: datetime) -> str:
-    """Return why a PDB that allows no disruption may allow one later, or "" if it never can as written."""
-    if budget.owner:
-        return _operator_doubt(budget)
+def _outlook_as_written(reader: Reader, budget: Budget, now: datetime) -> Outlook:
+    """Return the outlook of a PDB that allows no disruption, and that no operator owns."""
+    changed, created = budget.changed, budget.created
     recovers = "the PodDisruptionBudget allows an eviction again when its workload has recovered"
     if not budget.never_allows:
-        return recovers
+        return outlook_of_age(changed, recovers)
     pods = reader.active_pods(budget.namespace, budget.selector or Selector())
     for workload in workloads_of_pods(pods):
         health = read_health(reader, workload)
         if health.ready < health.size:
-            return recovers
+            return outlook_of_age(changed, recovers)
         scalers = reader.autoscalers(budget.namespace) if budget.opens_with_more_pods else ()
         for each in scalers:
             if _scales(each, workload) and each.max_replicas > health.size:
-                return f"HorizontalPodAutoscaler {each.name} can add a Pod"
+                doubt = f"HorizontalPodAutoscaler {each.name} can add a Pod"
+                return outlook_of_age(changed, doubt, expected_to_end=True)
     # Anything can scale a workload or edit a PDB on a daily schedule.
-    changed, created = budget.changed, budget.created
-    if isinstance(changed, datetime) and isinstance(created, datetime):
-        was_open = changed - created > _FIRST_STATUS and now - changed < _DAY
-        return "the PodDisruptionBudget allowed an eviction within the last day" * was_open
-    return ""
+    if (
+        isinstance(changed, datetime)
+        and isinstance(created, datetime)
+        and changed - created > _FIRST_STATUS
+        and now - changed < _DAY
+    ):
+        doubt = "the PodDisruptionBudget allowed an eviction within the last day"
+        return outlook_of_age(changed, doubt)
+    return LASTING
 
 
 def _scales(autoscaler: Autoscaler, workload: Workload) -> bool:

@@ -17,7 +17,7 @@ from hooks.rotation.checks.hazards import (
     is_last_chance,
     job_hazards,
 )
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
@@ -49,13 +49,13 @@ def allowed(*pods: Pod, **objects: Any) -> datetime:
     ("changes", "objects", "expected"),
     [
         pytest.param({}, {}, ALWAYS, id="it can never open"),
-        pytest.param({"owner": "Cluster db"}, {}, IMMINENT, id="an operator owns it"),
+        pytest.param({"owner": "Cluster db"}, {}, NEVER, id="an operator owns it"),
         pytest.param({"never_allows": False}, {}, IMMINENT, id="it is only exhausted"),
         pytest.param({}, {"wanted": 2}, IMMINENT, id="a Pod is missing"),
-        pytest.param({}, {"scalers": [SCALER]}, IMMINENT, id="an autoscaler can add a Pod"),
+        pytest.param({}, {"scalers": [SCALER]}, NEVER, id="an autoscaler can add a Pod"),
         pytest.param({}, {"scalers": [replace(SCALER, max_replicas=1)]}, ALWAYS, id="at its limit"),
         pytest.param({}, {"scalers": [replace(SCALER, target_name="db2")]}, ALWAYS, id="another's"),
-        pytest.param({}, {"scalers": [replace(SCALER, target_kind="Db")]}, IMMINENT, id="custom"),
+        pytest.param({}, {"scalers": [replace(SCALER, target_kind="Db")]}, NEVER, id="custom"),
         pytest.param({}, {"scalers": Refused(403, "forbidden")}, IMMINENT, id="no permission"),
         pytest.param({"opens_with_more_pods": False}, {"scalers": [SCALER]}, ALWAYS, id="zero"),
         pytest.param({"created": NOW, "changed": NOW}, {}, ALWAYS, id="it was never open"),
@@ -87,9 +87,9 @@ def test_two_pdbs_are_lasting_unless_an_operator_owns_one(owner: str, expected: 
     [
         ("true", NOW, ALWAYS),
         ("188h", NOW, ALWAYS),
-        ("186h30m", NOW, IMMINENT),
-        ("400h", NOW - 10 * DAY, IMMINENT),
-        ("400h", None, IMMINENT),
+        ("186h30m", NOW, NEVER),
+        ("400h", NOW - 10 * DAY, NEVER),
+        ("400h", None, NEVER),
     ],
 )
 def test_a_protection_is_lasting_only_if_karpenter_would_cut_it_short(
@@ -106,10 +106,10 @@ def test_a_degraded_workload_is_lasting_a_week_after_its_last_pod_failed() -> No
 
 def test_all_blockers_must_be_lasting() -> None:
     timed = pod("web-0", do_not_disrupt="24h", started=NOW)
-    assert allowed(pod("db-0"), timed, pdbs=[STRICT]) == IMMINENT
+    assert allowed(pod("db-0"), timed, pdbs=[STRICT]) == NEVER
 
 
-@pytest.mark.parametrize(("left", "expected"), [(11 * HOUR, IMMINENT), (9 * DAY, ALWAYS)])
+@pytest.mark.parametrize(("left", "expected"), [(11 * HOUR, NEVER), (9 * DAY, ALWAYS)])
 def test_a_terminating_pod_is_cut_short_only_if_karpenter_would_do_so(
     left: timedelta, expected: datetime
 ) -> None:
