@@ -45,10 +45,13 @@ def touches_working_hours(period: Period) -> bool:
 
 def measure(run: Timeline) -> Counter[str]:
     down = [period for _, period in outages(run)]
+    seconds = [(end - start).total_seconds() for start, end in down]
     hours = sum((run.end_of(life) - life[0].at) / HOUR for life in run.lives("NodeClaim"))
     return Counter(
         {
-            OUTAGE: round(sum((end - start).total_seconds() for start, end in down)),
+            OUTAGE: round(sum(seconds)),
+            # Faults that wait for an administrator dominate the sum of all outages.
+            "Seconds in outages of less than an hour": round(sum(s for s in seconds if s < 3600)),
             BY_DAY: sum(map(touches_working_hours, down)),
             KILLED: sum(stop.killed for stop in run.stops),
             FORCED: sum(stop.forced for stop in run.stops),

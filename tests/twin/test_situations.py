@@ -17,7 +17,7 @@ from simulator.cluster.karpenter.nodepool import template
 from simulator.cluster.objects import name_of, namespace_of
 from tests.twin import catalogue
 from tests.twin.apps import LARGE, SMALL, App
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
+from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
 from tests.twin.measures import EXPIRED, FORCED, KILLED, OUTAGE, ROTATED, measure, outages
 from tests.twin.playing import play
 from tests.twin.timeline import Timeline, node_of
@@ -83,9 +83,12 @@ def test_drains_that_are_blocked_for_a_day_let_the_healthy_nodes_go_on() -> None
 
 
 def test_a_drain_that_a_quota_blocks_for_ever_names_the_quota_and_blocks_no_other_node() -> None:
-    arrivals = [app(catalogue.pinned, quota=True), *singles(2)]
-    run = judged(Cluster(arrivals, grace=None, graceful_drain=True))
-    assert counts(run, EXPIRED, ROTATED, OUTAGE) == (0, 3, 0)
+    arrivals = [app(catalogue.pinned, quota=True), app(catalogue.single, cpu=SMALL), *singles(1)]
+    # The successor of the blocked node becomes due too.
+    cluster = Cluster(arrivals, 7 * DAY, 4 * DAY, None, days=EVERY_DAY, graceful_drain=True)
+    run = judged(cluster)
+    assert counts(run, EXPIRED, OUTAGE) == (0, 0)
+    assert [drain.gone for drain in run.drains].count(cluster.end) == 1
     for reason in ("GracefulDrainTimeout", "RotationWaiting", "DrainStuck"):
         assert "exceeded quota: one-pod" in run.messages(reason)[0]
 
@@ -237,3 +240,4 @@ def test_lasting_blockers_on_every_node_are_forced_inside_the_last_window() -> N
     saturday = MONDAY + 12 * DAY
     assert counts(run, EXPIRED, FORCED) == (0, 4)
     assert all(saturday + HOUR < stop.at < saturday + 5 * HOUR for stop in run.stops)
+    assert run.messages("WorkloadNotRecovered") == []

@@ -151,9 +151,12 @@ def is_progressing(reader: Reader, move: Move, workload: Workload, recently: dat
 
 
 def is_stuck(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
-    """Return whether none of the workload's unready Pods was created after ``since``."""
-    pods = pods_after_move(reader, move, workload)
-    return not any(not pod.ready and _is_newer(pod, since) for pod in pods)
+    """Return whether the workload's moved Pods have been unready since ``since``, or cannot be created."""
+    unready = [pod for pod in moved_pods(reader, move, workload) if not pod.ready]
+    if unready:
+        return not any(_is_newer(pod, since) for pod in unready)
+    # A Pod that is only missing may have left the old node a moment ago.
+    return bool(quote_cause(reader, workload, ()))
 
 
 def has_only_failed(reader: Reader, move: Move, workload: Workload) -> bool:

@@ -44,7 +44,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
-from hooks.rotation.steps.waiting import review_drain
+from hooks.rotation.steps.waiting import release_due_successor, review_drain
 from hooks.rotation.successor.scheduling_warnings import pinned_pod_risks
 
 MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
@@ -210,13 +210,18 @@ def draining(rotation: Rotation) -> Decision:
 def _label_successor(rotation: Rotation) -> tuple[Write, ...]:
     """Return the update that sets ``do-not-disrupt`` and this rotation's label on the new Node.
 
-    Return ``()`` if the Node already has both, or if the new Node is unknown.
+    Return ``()`` if the Node already has both, or if the new Node is unknown. A drain that only waits
+    sets nothing again, because the Node may have its own rotation by now.
     """
     # The Go controller that preceded noderotation may have started the rotation, and it set no `surge-for`
     # label. Once the old NodeClaim is gone, that label is the only way to find the new node and remove its
     # protection.
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
-    return protect(rotation, successor.node_name) if successor is not None else ()
+    if successor is None:
+        return ()
+    if rotation.lane.is_waiting:
+        return release_due_successor(rotation, successor)
+    return protect(rotation, successor.node_name)
 
 
 def _drain_started_lines(rotation: GovernedRotation) -> tuple[LogLine, ...]:

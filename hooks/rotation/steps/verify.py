@@ -24,7 +24,6 @@ from hooks.rotation.health.recovery import (
     is_progressing,
     is_stuck,
     missing_pods,
-    moved_pods,
     pods_after_move,
     quote_cause,
 )
@@ -40,7 +39,7 @@ from hooks.rotation.model.decision import (
 from hooks.rotation.model.durations import ZERO, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, budgets_of
+from hooks.rotation.model.reader import ListTooLongError, ReadError, budgets_of
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Move, Workload
 from hooks.rotation.model.selectors import Selector
@@ -141,7 +140,6 @@ def _review_long_drain(view: View, policy: Policy, lane: Lane) -> Review:
             for each in move.workloads
             if not any(belongs_to(pod, each) for pod in leaving)
             and missing_pods(reader, each, move.started)
-            and _lacks_an_evicted_pod(reader, move, each)
             and is_stuck(reader, move, each, view.now - time_to_recover(move, policy.safety, each))
         ]
         if stuck and (setback := _Verification(view, policy, lane, move).setback(stuck)):
@@ -155,15 +153,6 @@ def _continue_without(key: str, move: Move, setback: Setback) -> Review:
     rest = tuple(each for each in move.workloads if each not in setback.move.workloads)
     record = to_annotation(replace(move, workloads=rest)) if rest else None
     return Review(Upkeep({key: record}), (setback,))
-
-
-def _lacks_an_evicted_pod(reader: Reader, move: Move, workload: Workload) -> bool:
-    """Return whether the workload lacks more Pods than those that turned unready without being moved."""
-    unready, moved = (
-        sum(not pod.ready for pod in read(reader, move, workload))
-        for read in (pods_after_move, moved_pods)
-    )
-    return bool(moved) or missing_pods(reader, workload, move.started) > unready - workload.unready
 
 
 def _verify_at_once(view: View, policy: Policy) -> Review:

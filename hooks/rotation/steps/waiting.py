@@ -14,17 +14,21 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import Rotation
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.decision import Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import Move
+from hooks.rotation.model.writes import UnprotectNode
 from hooks.rotation.reports.events import attempt_event
 from hooks.rotation.reports.stuck_drain import describe_blockers
 from hooks.rotation.selection.candidates import is_pressed_for_time
+from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted, workloads_on
 
@@ -53,6 +57,15 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
         if lane.is_waiting and lane.moving is not None and lane.moving.canary:
             upkeep += _end_canary(rotation, governed.situation, lane.moving)
     return upkeep
+
+
+def release_due_successor(rotation: Rotation, successor: Claim) -> tuple[UnprotectNode, ...]:
+    """Return the write that lets the successor be rotated, if the drain has lasted until that node is due."""
+    governed, node = rotation.view.governed, rotation.view.node_named(successor.node_name)
+    if governed is None or node is None or not marked_for(node, rotation.claim.name):
+        return ()
+    is_due = claim_is_due(governed.situation, successor) is None
+    return (UnprotectNode(node.name, rotation.claim.name),) if is_due else ()
 
 
 def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> Upkeep:
