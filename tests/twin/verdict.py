@@ -66,7 +66,9 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
             yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
         # The graceful drain can open a PDB, so a forced Pod is not always foreseen.
         foreseen = ours.is_blocked(stop.pod, stop.drain.at) and not ours.cluster.graceful_drain
-        if foreseen and not any(name_of(stop.pod) in each for each in ours.messages("LastChance")):
+        named = any(name_of(stop.pod) in each for each in ours.messages("LastChance"))
+        # A Pod that is not Ready never blocks its own node, so it gets no Warning.
+        if foreseen and is_serving(stop.pod) and not named:
             yield f"{stop} was forced, and no Warning named it"
 
 
