@@ -29,9 +29,10 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Row:
     """One problem in the report, with the names of the RotationPolicy and NodePool that it concerns.
 
@@ -43,7 +44,7 @@ class Row:
     pool: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PoolSchedule:
     """The rotation schedule computed for one NodePool from the RotationPolicy that governs it."""
 

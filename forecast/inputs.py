@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Literal
 
 from typing_extensions import override
@@ -13,9 +12,10 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Note:
     """A message for the user, with the facts by which a command can leave it out."""
 
@@ -29,7 +29,7 @@ class Note:
         return self.text
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Inputs:
     """The RotationPolicies, NodePools and NodeClaims that a command works on, each sorted by name.
 

@@ -7,13 +7,13 @@ such a value counts as pausing nothing.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from datetime import timedelta
 from types import MappingProxyType
 from typing import Final
 
 from hooks.rotation.model.durations import parse_karpenter_duration
 from hooks.rotation.policy.consolidation import ALWAYS, Pause
+from hooks.values import value_class
 
 MAX_BUDGETS: Final = 50
 """The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
@@ -30,7 +30,7 @@ _SHORTHANDS: Final = MappingProxyType(
 )
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Disruption:
     """A NodePool's ``spec.disruption``, with Karpenter's defaults applied."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from datetime import datetime, tzinfo
 from typing import Final
 
@@ -32,6 +31,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
+from hooks.values import value_class
 
 _THROUGHPUT_CODES: Final = frozenset(
     {Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL}
@@ -48,7 +48,7 @@ JOB_NOTE: Final = Note(
 )
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Report:
     """A rotation forecast together with configuration problems (``findings``) and notes for the user.
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime
 
 from forecast.inputs import Inputs
 from forecast.model.fleet import Fleet
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Snapshot:
     """The parsed objects of a cluster at one point in time."""
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
 from enum import StrEnum
 from functools import partial
@@ -21,6 +21,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.durations import parse_flag_duration
 from hooks.rotation.model.quantity import parse_quantity
+from hooks.values import value_class
 
 PREFIX: Final = "NODEROTATION_"
 WRITE_DEADLINE_MARGIN: Final = timedelta(seconds=2)
@@ -60,7 +61,7 @@ class Only(StrEnum):
     EVICTION = "eviction"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Settings:
     """The configuration of a server process, which serves Metacontroller's hooks or the eviction webhook.
 
@@ -121,7 +122,7 @@ class SettingsError(Exception):
         self.problems = problems
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Option:
     """The definition of one server setting, which is available as an environment variable and a flag.
 

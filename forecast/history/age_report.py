@@ -18,9 +18,10 @@ from forecast.wording import counted
 from hooks.history.model import BlockedBy, Outcome
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Row:
     """One node of the report. Without a limit, there is no verdict. Nodes within the limit have no cause."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -22,6 +22,7 @@ from hooks.history.model import (
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
+from hooks.values import value_class
 
 RUNNING: Final = "Running"
 """The state of a node that existed at the end of the period."""
@@ -37,7 +38,7 @@ class Verdict(StrEnum):
     WITHIN = "within"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeAge:
     """One node's life up to its end, or up to the end of the period.
 

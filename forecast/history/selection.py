@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
 
 from forecast.history.archive import Archive
 from forecast.history.incidents import PoolIncident, incidents_of
@@ -12,9 +11,10 @@ from forecast.history.period import Period
 from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
 from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Filters:
     """What the user asked for. An empty member selects everything."""
 
@@ -36,7 +36,7 @@ class Filters:
         return not self.workload or any(self.workload in workload_names(each) for each in workloads)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class History:
     """The result of ``noderotation history``."""
 

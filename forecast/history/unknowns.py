@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -25,6 +24,7 @@ from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.values import value_class
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
@@ -53,7 +53,7 @@ class PoolGap(NamedTuple):
     until: datetime
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Unknown:
     """One kind of thing that the history cannot show."""
 

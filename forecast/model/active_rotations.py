@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import ParsedTime
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ActiveRotation:
     """A rotation that is in progress in the cluster snapshot.
 

@@ -7,7 +7,7 @@ ones, as do its successors, and that the last Job finishes ``closeBefore`` after
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 from heapq import heapreplace
 
@@ -22,6 +22,7 @@ from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.values import value_class
 
 
 def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reason]:
@@ -90,7 +91,7 @@ class ClosingPredictor:
         return begin if begin == NEVER else add_clamped(begin, self._lead)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClosedNode:
     """A Node that is closed to new Pods now, and the Pods that its rotation waits for."""
 
@@ -109,7 +110,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
         yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PlannedClosing:
     """A Node that is open now, and the time at which the forecast closes it to new Pods."""
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.simulated_node import Assumptions, SimulatedNode
@@ -13,9 +12,10 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.calendar import merge_exclusions, time_outside
 from hooks.rotation.policy.schedule import expected_pre_pull_time
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class WindowDemand:
     """The number of nodes that need rotation in one maintenance window, and how many rotations fit in it."""
 

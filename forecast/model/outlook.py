@@ -7,7 +7,6 @@ succeed and that Pods find nodes. If the cluster contradicts that assumption now
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -19,11 +18,12 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.values import value_class
 
 _VERIFYING: Final = frozenset({Reason.AWAITING_REPLACEMENT, Reason.AWAITING_CANARY})
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Outlook:
     """When a NodePool's wait ends, and when its due nodes will have been rotated. None means unknown."""
 
@@ -31,7 +31,7 @@ class Outlook:
     done: datetime | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Timers:
     """The times that are known without a simulation."""
 

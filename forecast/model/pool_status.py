@@ -7,7 +7,7 @@ cluster snapshot.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 from forecast.model import causes
@@ -35,9 +35,10 @@ from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.lanes import lanes_to_sync
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RotationProgress:
     """The current phase of a rotation in progress, and how long the rotation has been in that phase."""
 
@@ -54,7 +55,7 @@ class RotationProgress:
     pre_pull: PrePullStatus | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PoolStatusReport:
     """The current status of one NodePool: its active rotations, what blocks it, and its due nodes."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 
 from forecast.model import causes
@@ -29,9 +28,10 @@ from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.state.halt import describe_halt, halt_of
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RequestEstimate:
     """A prediction of when the rotations that a user requested will be done, and of what delays them.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 
 from forecast.model import causes
@@ -21,9 +21,10 @@ from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SkippedNode:
     """A due node that is not rotated now, because its drain would harm a Pod."""
 
@@ -33,7 +34,7 @@ class SkippedNode:
     """From when the node is rotated anyway, or None if it never is."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DriftLoop:
     """A drift loop in a NodePool. ``message`` explains the loop and what to do about it."""
 
@@ -41,7 +42,7 @@ class DriftLoop:
     message: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SafetyStatus:
     """Whether a NodePool is halted, which rotations it is verifying, and which nodes it skips."""
 

@@ -22,9 +22,10 @@ from hooks.rotation.policy.schedule import (
     expected_pre_pull_time,
     expected_rotation_time,
 )
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Assumptions:
     """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes."""
 
@@ -62,7 +63,7 @@ class Assumptions:
         return self.drain if limit is None else min(self.drain, limit)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Cause:
     """The reason why a node expires, or has to be drained before its replacement exists.
 
@@ -76,7 +77,7 @@ class Cause:
     """The change that helped in a simulation, or "" if the general advice for ``code`` applies."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ExpectedHazard:
     """A reason why the drain of a node would harm a Pod, and how long the forecast expects it to last."""
 
@@ -89,7 +90,7 @@ class ExpectedHazard:
     """Whether ``until`` is the assumed end of a Job, which can turn out to be wrong."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeLoad:
     """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
@@ -131,7 +132,7 @@ class NodeLoad:
         return tuple(each.hazard for each in self.hazards if each.until is None or at < each.until)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Attempt:
     """One simulated attempt to rotate a node: when it starts, deletes the old NodeClaim and ends.
 

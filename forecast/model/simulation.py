@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -27,11 +27,12 @@ from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.values import value_class
 
 _SPAN_GROWTH: Final = 8
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class InitialPoolState:
     """One NodePool at the start of a simulation, with its nodes and the RotationPolicy that selects it."""
 

@@ -13,9 +13,10 @@ from forecast.suggest.selectors import POLICY_LABEL, selector_for, winning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Jobs, Policy
 from hooks.rotation.model.selectors import Selector, matches
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Draft:
     """A suggested policy, and the NodePools that it is written for."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from fractions import Fraction
 from math import ceil
@@ -29,6 +29,7 @@ from hooks.rotation.successor.nodepool_limits import (
     limits_blocking_successor,
     with_minimum_cpus,
 )
+from hooks.values import value_class
 
 NAME: Final = "suggested"
 """The name of the first suggested policy. The names of the others begin with it."""
@@ -37,7 +38,7 @@ GIB: Final = 2**30
 _OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Request:
     """What the user has asked for with flags. None stands for a flag that was not given."""
 
@@ -49,7 +50,7 @@ class Request:
     span: timedelta | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Needs:
     """What one NodePool needs so that its nodes are rotated."""
 

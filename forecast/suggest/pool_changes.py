@@ -6,7 +6,7 @@ import json
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from forecast.suggest.needs import GIB, Needs
@@ -15,11 +15,12 @@ from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
+from hooks.values import value_class
 
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PoolChange:
     """One change to some NodePools."""
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
@@ -14,6 +13,7 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.suggest.needs import Needs
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.reasons import Reason
+from hooks.values import value_class
 
 Outcome: TypeAlias = Literal["notRotated", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "expires", "atRisk", "forced")
@@ -23,7 +23,7 @@ MORE_HOURS: Final = (
 _TIMING: Final = SHORT_OF_TIME | {causes.ATTEMPTS_FAILED, Reason.JOB_RUNNING}
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Problem:
     """The nodes of one NodePool that have the same bad outcome for the same reason."""
 

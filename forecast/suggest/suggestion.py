@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -24,13 +24,14 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.policy.windows import DAY
+from hooks.values import value_class
 
 _SHORTEST_SPAN: Final = 31 * DAY
 """This covers the default period of `noderotation plan`, and Karpenter's default ``expireAfter``."""
 _SHORTEST_SLOW_SPAN: Final = 10 * DAY
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Suggestion:
     """The suggested policies, and what the forecast says about them."""
 

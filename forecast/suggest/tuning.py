@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from math import ceil
@@ -25,6 +25,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.values import value_class
 
 Policies: TypeAlias = Mapping[str, Policy]
 
@@ -36,7 +37,7 @@ _LEAST_GAIN: Final = 0.05
 """The share of one NodePool's late nodes that a setting must save to be kept."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _Scope:
     """The facts that limit how far one policy can be changed."""
 

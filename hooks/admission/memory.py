@@ -9,7 +9,7 @@ The cache is empty when the process starts.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, TypeAlias
@@ -17,6 +17,7 @@ from typing import Final, TypeAlias
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
 from hooks.lru import LRUCache
+from hooks.values import value_class
 
 MAX_REMEMBERED_PODS: Final = 10_000
 """The maximum number of Pods to remember. The least recently requested Pod is forgotten first."""
@@ -29,7 +30,7 @@ Key: TypeAlias = tuple[str, ...]
 """The cache key for a Pod: its UID, or its namespace and name if reading the Pod failed."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class MemoryEntry:
     """A cache entry with the earlier denials of a Pod's eviction and the time of the latest attempt."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import base64
 import hmac
 from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 
 from flask import request
@@ -22,9 +21,10 @@ from werkzeug.exceptions import (
 )
 
 from hooks.app.errors import JSON
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class HookToken:
     """The bearer token that callers of the hooks must present, stored in the file at ``path``.
 

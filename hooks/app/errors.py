@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Final
 
 import structlog
@@ -26,6 +25,7 @@ from werkzeug.exceptions import (
 
 from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
+from hooks.values import value_class
 
 JSON: Final = "application/json"
 INTERNAL_SERVER_ERROR: Final = 500
@@ -52,7 +52,7 @@ exception does not name one.
 """
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Problem:
     """An HTTP error response: the status, and the fields of the ``error`` object in its JSON body."""
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -22,6 +21,7 @@ from kubernetes.config.incluster_config import InClusterConfigLoader
 from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 
 from hooks.cluster.errors import NotConfigured
+from hooks.values import value_class
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
@@ -35,7 +35,7 @@ Authorization = Callable[[], str | None]
 """A function that returns the Authorization header for the next request, or None to omit the header."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClusterAccess:
     """The settings for connecting to an API server: its address, TLS settings and credentials.
 

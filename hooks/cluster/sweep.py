@@ -11,7 +11,6 @@ changes, and the caller reports the result.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Final
@@ -51,6 +50,7 @@ from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.closed_nodes import reopen_change
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
+from hooks.values import value_class
 
 NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
 NODECLAIM: Final = Kind("NodeClaim", NODECLAIMS, custom=True)
@@ -83,7 +83,7 @@ class ControllerStillInstalled(ClusterError):
     """The uninstall cleanup cannot start, because noderotation's DecoratorController still exists."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SweepResult:
     """The objects that a startup or uninstall cleanup patched or deleted, and the errors that it met."""
 

@@ -8,13 +8,15 @@ other modules of this package make the decisions. A missing annotation is None, 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import TypeAlias
 
+from hooks.values import value_class
 
-@dataclass(frozen=True, slots=True)
+
+@value_class
 class Malformed:
     """An annotation value that is present but cannot be parsed. ``text`` is the original value."""
 
@@ -34,7 +36,7 @@ IntOrPercent: TypeAlias = int | str | None
 """A maxSurge or maxUnavailable value: a number, a percentage string, or None for the default of 25%."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DrainContext:
     """The current time and two settings of the eviction webhook: rollout timeout and opt-in annotation."""
 
@@ -46,7 +48,7 @@ class DrainContext:
     """The annotation with which a Deployment opts in to the graceful drain. If empty, all are protected."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Review:
     """The fields of an AdmissionReview request that are needed to decide on the eviction of a Pod."""
 
@@ -61,7 +63,7 @@ class Review:
     """The Pod UID in the Eviction's deleteOptions.preconditions.uid, or None if it is not set."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Owner:
     """One entry of an object's metadata.ownerReferences."""
 
@@ -72,7 +74,7 @@ class Owner:
     controller: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Toleration:
     """One toleration of a Pod. An empty key, an empty effect or a value of None matches anything."""
 
@@ -81,7 +83,7 @@ class Toleration:
     value: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Taint:
     """One taint of a Node. A cordon is represented as the node.kubernetes.io/unschedulable taint."""
 
@@ -90,7 +92,7 @@ class Taint:
     value: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Node:
     """A Pod's Node, reduced to the fields that show whether the Node is being drained or terminated."""
 
@@ -103,7 +105,7 @@ class Node:
     """Whether Karpenter has emitted a SpotInterrupted Event for this Node."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Pod:
     """A Pod that is being evicted, or its replacement, reduced to fields such as owners and readiness."""
 
@@ -119,7 +121,7 @@ class Pod:
     tolerations: tuple[Toleration, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReplicaSet:
     """The ReplicaSet that controls a Pod, reduced to its identity, owners, revision and Pod template."""
 
@@ -135,7 +137,7 @@ class ReplicaSet:
     """
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Strategy:
     """A Deployment's spec.strategy, which defines how the Deployment replaces its Pods."""
 
@@ -144,7 +146,7 @@ class Strategy:
     max_unavailable: IntOrPercent = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Deployment:
     """The fields of a Deployment that the eviction webhook needs to decide on a rolling restart.
 
@@ -212,7 +214,7 @@ class Deployment:
         return f"{self.namespace}/{self.name}"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReadFailure:
     """A failed read from the API server, with the error message. The object may or may not exist."""
 
@@ -234,7 +236,7 @@ class Kind(Enum):
     NODE = "Node"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Read:
     """An object that must be read from the API server before an eviction can be decided."""
 
@@ -243,7 +245,7 @@ class Read:
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DenialHistory:
     """An in-memory record of the webhook's earlier denials of one Pod's eviction.
 
@@ -261,7 +263,7 @@ class DenialHistory:
     """Whether this process has written a rollout request for the Pod to its Deployment."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EvictionCase:
     """An eviction request, together with the Kubernetes objects that have been read for it so far."""
 
@@ -277,7 +279,7 @@ class EvictionCase:
     """The Pod's Node. None if the Node does not exist or if reading it failed."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RemainingPod:
     """The Pod that is left after the rollout of a single-replica Deployment, and the Pod's Node."""
 

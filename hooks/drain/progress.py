@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
@@ -32,6 +32,7 @@ from hooks.drain.tracking import (
     validate_annotations,
 )
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
+from hooks.values import value_class
 
 _MAX_QUOTE_LENGTH: Final = 400
 RESYNC: Final = timedelta(seconds=10)
@@ -40,7 +41,7 @@ SHORT_RESYNC: Final = timedelta(seconds=2)
 """The resync interval after a patch conflict, and while waiting for another rollout to finish."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Ending:
     """The outcome and duration of a rollout that the eviction webhook requested, for logs and metrics."""
 
@@ -53,7 +54,7 @@ class Ending:
     took: timedelta | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Step:
     """What the Deployment sync hook must do next: start a rollout, wait for it, or report how it ended.
 
@@ -80,7 +81,7 @@ class Step:
     """
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class View:
     """A Deployment, the eviction webhook's request to roll it out, and the current time and settings.
 
@@ -102,7 +103,7 @@ class View:
         return self.begun or self.deployment.rolled_for == self.tracking.since
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Row:
     """One rule of the Deployment sync hook, such as "if the rollout is still running, check again later"."""
 

@@ -8,7 +8,6 @@ the rows.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Final
 
 from hooks.drain import consequences
@@ -17,11 +16,12 @@ from hooks.drain.facts import Facts
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State
+from hooks.values import value_class
 
 __all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Row:
     """One rule that allows or denies an eviction. The webhook applies the first rule that matches."""
 

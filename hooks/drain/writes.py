@@ -6,15 +6,15 @@ These are plain values. :mod:`hooks.cluster` sends the patches and Events to the
 from __future__ import annotations
 
 import hashlib
-from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
 from hooks import names
 from hooks.drain.model import Deployment
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PatchDeployment:
     """A patch to a Deployment that is only applied if the Deployment's resourceVersion is unchanged."""
 
@@ -31,7 +31,7 @@ class PatchDeployment:
 
 # An Event that reports a change to the Deployment is created after the change has succeeded, and never
 # delays the change.
-@dataclass(frozen=True, slots=True)
+@value_class
 class DeploymentEvent:
     """An Event to create for a Deployment, in the Deployment's namespace."""
 
@@ -54,7 +54,7 @@ class Code(StrEnum):
     TRACKING_AHEAD = "TrackingAhead"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Finding:
     """A report that a Deployment annotation is invalid, with a message that explains the consequence."""
 

@@ -10,7 +10,6 @@ Recorded requests are in tests/fixtures/recorded.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Annotated, Final, TypeVar
 
 from pydantic import Field, TypeAdapter
@@ -29,12 +28,13 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.values import value_class
 
 S = TypeVar("S")
 V = TypeVar("V")
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class SyncRequest:
     """A parsed request to ``/sync/nodepool``: the NodePool and the objects that Metacontroller sent with it.
 

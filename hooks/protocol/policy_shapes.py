@@ -208,10 +208,10 @@ class Surge(PolicyModel):
     )
     retry_backoff: PositiveDuration = Field(default="30m", alias="retryBackoff")
     match_node_requirements: MatchNodeRequirements = Field(
-        default=MatchNodeRequirements(), alias="matchNodeRequirements"
+        default=MatchNodeRequirements.model_construct(), alias="matchNodeRequirements"
     )
     forceful_fallback: ForcefulFallback = Field(
-        default=ForcefulFallback(), alias="forcefulFallback"
+        default=ForcefulFallback.model_construct(), alias="forcefulFallback"
     )
 
 
@@ -285,5 +285,5 @@ class PolicySpec(PolicyModel):
     strategy: Literal["Surge", "Recreate"] | None = None
     surge: Surge = Field(default_factory=Surge.model_construct)
     safety: SafetySpec | None = None
-    pre_pull: PrePullSpec = Field(default=PrePullSpec(), alias="prePull")
+    pre_pull: PrePullSpec = Field(default=PrePullSpec.model_construct(), alias="prePull")
     jobs: JobsSpec | None = None

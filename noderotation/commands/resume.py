@@ -5,7 +5,6 @@ The command only removes annotations from the NodePool. The hook server sees the
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final
 
 import click
@@ -21,6 +20,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
+from hooks.values import value_class
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -31,7 +31,7 @@ _CANARY_NOTE: Final = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Resumption:
     """What stops a NodePool's rotations, and which annotations must be removed so that they continue."""
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -30,13 +29,14 @@ from hooks.rotation.policy.consolidation import (
     time_after_window,
 )
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.values import value_class
 from noderotation.output.compact_yaml import yaml_line
 
 _KNOWN_WORD: Final = re.compile("nodes|reasons|schedule|duration|Underutilized|Empty|Drifted")
 """The strings that are printed without quotes. YAML could take any other string for a number or a boolean."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Advice:
     """The disruption budgets to give one NodePool, or any NodePool of a policy if ``pool`` is None."""
 

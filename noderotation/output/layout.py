@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from typing import Final, NamedTuple, TypeAlias
 
 from forecast.wording import counted, short_node_name
+from hooks.values import value_class
 
 SCREEN_HEIGHT: Final = 23
 """The lines that an answer may take, which leaves one line of a small terminal for the prompt."""
@@ -33,7 +33,7 @@ def table_lines(header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[st
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in (header, *rows) if rows]
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Screen:
     """The space for a command's output. With ``unlimited``, nothing is cut."""
 

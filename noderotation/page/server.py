@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from http import HTTPStatus
 from socket import create_server
 from typing import Final
@@ -18,6 +18,8 @@ from typing import Final
 from flask import Flask, Response, jsonify, request
 from typing_extensions import override
 from werkzeug.serving import WSGIRequestHandler, make_server
+
+from hooks.values import value_class
 
 HOST: Final = "127.0.0.1"
 _ALLOWED_HOSTS: Final = frozenset({HOST, "localhost"})
@@ -29,7 +31,7 @@ _HEADERS: Final = {
 }
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class _PageVersion:
     page: str
     heard: float

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime
 
+from hooks.values import value_class
 
-@dataclass(frozen=True, slots=True)
+
+@value_class
 class ClosingCheck:
     """The result of reading a Node and its Pods for ``spec.jobs``."""
 

@@ -6,9 +6,10 @@ decides which checks run in which situation.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final, Literal, TypeAlias
+
+from hooks.values import value_class
 
 Severity: TypeAlias = Literal["fatal", "warning"]
 
@@ -61,7 +62,7 @@ class Code(StrEnum):
     EXCLUSION_OUTLASTS_NODES = "ExclusionOutlastsNodes"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Finding:
     """One problem in the configuration of a RotationPolicy or a NodePool.
 

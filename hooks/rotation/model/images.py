@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import NamedTuple
 
+from hooks.values import value_class
 
-@dataclass(frozen=True, slots=True)
+
+@value_class
 class PrePull:
     """A RotationPolicy's ``spec.prePull`` with ``enabled: true``, with defaults applied."""
 
@@ -28,7 +29,7 @@ class Image(NamedTuple):
     """Whether the kubelet already fails to pull the image for this container."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PullStatus:
     """What a pre-pull Pod reports about the images that its container mounts."""
 
@@ -48,7 +49,7 @@ class PullProblem(StrEnum):
     """The cluster does not run Pods with image volumes, so no pull was tried."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PullRecord:
     """The progress of a pre-pull, stored as JSON on the old NodeClaim. The field names are the members."""
 

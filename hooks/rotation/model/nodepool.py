@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Taint
@@ -18,9 +18,10 @@ from hooks.rotation.model.records import (
     Unrecovered,
 )
 from hooks.rotation.model.selectors import Requirement
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Pool:
     """A Karpenter NodePool, including the annotations that noderotation keeps on it."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from enum import StrEnum
 from typing import Final
@@ -14,6 +14,7 @@ from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
 from hooks.rotation.model.selectors import Requirement
+from hooks.values import value_class
 
 _ASSUMED_RETRY_COUNT: Final = 4
 
@@ -27,7 +28,7 @@ class ClaimState(StrEnum):
     EXPIRED = "expired"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Taint:
     """A taint on a Node or in a NodePool's template. ``value`` may be empty."""
 
@@ -36,7 +37,7 @@ class Taint:
     value: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Claim:
     """A Karpenter NodeClaim, including the annotations that record the progress of its rotation."""
 
@@ -109,7 +110,7 @@ class Claim:
         return self.deleting_since is not None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Node:
     """A Kubernetes Node, reduced to the fields that rotation needs."""
 

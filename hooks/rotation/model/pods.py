@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import timedelta
 from typing import Final
 
@@ -11,11 +11,12 @@ from hooks.rotation.model.images import Image, PullStatus
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.selectors import Requirement, Selector, matches
+from hooks.values import value_class
 
 _BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Container:
     """A container's resource requests and limits. ``restartable`` is true for a sidecar init container."""
 
@@ -27,7 +28,7 @@ class Container:
     """The resources that the container really has, which differ from the spec during an in-place resize."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Toleration:
     """A toleration from a Pod's spec."""
 
@@ -39,7 +40,7 @@ class Toleration:
     timed: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PodTerm:
     """A Pod affinity term, a Pod anti-affinity term or a topology spread constraint."""
 
@@ -53,7 +54,7 @@ class PodTerm:
     honors_taints: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class HostPort:
     """A host port that a Pod uses on its node. An empty ``address`` means all addresses of the node."""
 
@@ -62,7 +63,7 @@ class HostPort:
     address: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Volume:
     """A Pod's volume that is backed by the PersistentVolumeClaim named ``claim``.
 
@@ -79,7 +80,7 @@ class Volume:
     """
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Pod:
     """A Kubernetes Pod, reduced to the fields that rotation needs."""
 
@@ -176,7 +177,7 @@ class Pod:
         return self.controller_kind == "DaemonSet" or per_node
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Controller:
     """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
 
@@ -191,7 +192,7 @@ class Controller:
     """Since when a Deployment's ``Available`` condition has been false."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Autoscaler:
     """A HorizontalPodAutoscaler, reduced to its target and its upper limit."""
 
@@ -202,7 +203,7 @@ class Autoscaler:
     max_replicas: int
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Budget:
     """A PodDisruptionBudget (PDB), reduced to the fields that decide whether a Pod can be evicted.
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY
 from enum import Enum, Flag, auto
 from typing import Literal, NamedTuple
+
+from hooks.values import value_class
 
 
 class Topic(Enum):
@@ -86,7 +88,7 @@ class Harm(Enum):
     """No eviction is known to be refused."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Traits:
     """Everything that depends on one reason. Only optional texts have a default."""
 

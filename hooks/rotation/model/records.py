@@ -7,9 +7,10 @@ parses it.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
+
+from hooks.values import value_class
 
 
 class Revision(NamedTuple):
@@ -48,7 +49,7 @@ class Workload(NamedTuple):
         return f"{self.kind} {self.namespace}/{self.name}"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Move:
     """The workloads that one rotation moves off a node, and how far they have recovered afterwards."""
 
@@ -101,7 +102,7 @@ class Move:
         return bool(self.workloads)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Failures:
     """The number of consecutive rotations that failed verification, and the details of the last one."""
 
@@ -121,7 +122,7 @@ class Failures:
     """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Broken:
     """A workload that did not recover after a rotation."""
 
@@ -138,7 +139,7 @@ class Broken:
     """Whether the new nodes may be the cause: no rotation has succeeded since, and no failure is counted."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Unrecovered:
     """The workloads that rotations have broken, oldest first."""
 
@@ -148,7 +149,7 @@ class Unrecovered:
 NOTHING_UNRECOVERED: Final = Unrecovered()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DriftProbe:
     """A rotation that tests whether the NodePool's new nodes are Drifted from their creation."""
 
@@ -162,7 +163,7 @@ class DriftProbe:
     """The name of the new NodeClaim that drifted too. If this is set, drift makes no node due."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class HealthUnknown:
     """The hook server's message about a workload that it cannot check, and when it wrote the message."""
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Requirement:
     """A requirement on a label, as used in node affinity, label selectors and Karpenter's requirements.
 
@@ -20,7 +21,7 @@ class Requirement:
     """Karpenter's ``minValues``: the number of values that a new NodeClaim must be able to choose from."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Selector:
     """A Kubernetes label selector, with its ``matchLabels`` and ``matchExpressions``."""
 

@@ -8,7 +8,6 @@ further writes, unless the write was a :class:`DeleteUnusedClaim`.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
@@ -17,12 +16,13 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.values import value_class
 
 MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClaimGuard:
     """The values that a sync expects a NodeClaim and its NodePool to have, such as the ``state`` annotation.
 
@@ -39,7 +39,7 @@ class ClaimGuard:
     deleting: bool
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PatchClaim:
     """A request to set annotations on a NodeClaim. A value of None removes the annotation."""
 
@@ -62,7 +62,7 @@ class PatchClaim:
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ProtectNode:
     """A request to set ``karpenter.sh/do-not-disrupt`` on a Node during a rotation.
 
@@ -78,7 +78,7 @@ class ProtectNode:
     """The reason why placeholder Pods must not run on the Node, which becomes its ``avoid`` label."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class UnprotectNode:
     """A request to remove the annotations, labels and cordon that the rotation of ``claim`` put on a Node.
 
@@ -89,7 +89,7 @@ class UnprotectNode:
     claim: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class CloseNode:
     """A request to close a Node to new Pods with a taint. The write is idempotent, and never stops a sync."""
 
@@ -99,14 +99,14 @@ class CloseNode:
     """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ReopenNode:
     """A request to undo :class:`CloseNode`. The write is idempotent, and never stops a sync."""
 
     node: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DeleteRotatedClaim:
     """A request to delete the NodeClaim that a rotation replaces, which makes Karpenter drain the node.
 
@@ -131,7 +131,7 @@ class DeleteRotatedClaim:
     soon_ahead: frozenset[str] = frozenset()
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class DeleteUnusedClaim:
     """A request to delete a replacement NodeClaim that is left over from a failed rotation.
 
@@ -154,7 +154,7 @@ class DeleteUnusedClaim:
     suspect: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class EmitEvent:
     """A request to create a Kubernetes Event and update related metrics, such as the count of rotations."""
 
@@ -187,7 +187,7 @@ Write: TypeAlias = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class RefusedWrite:
     """A patch or delete that admission control or RBAC refused, with the API server's response."""
 

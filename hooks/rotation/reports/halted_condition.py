@@ -5,7 +5,6 @@ The condition is present, with the status True, only while one of the policy's N
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -18,6 +17,7 @@ from hooks.rotation.reports.ready_condition import (
     SelectedPools,
 )
 from hooks.rotation.state.halt import describe_halt, halt_of
+from hooks.values import value_class
 
 HALTED: Final = "Halted"
 """The ``type`` of the condition."""
@@ -25,7 +25,7 @@ _MAX_DESCRIBED_POOLS: Final = 3
 """The number of halted NodePools that the message describes in full. Further NodePools are only named."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class HaltedCondition:
     """The Halted condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 

@@ -6,7 +6,7 @@ NodeClaim on each change. No rotation decision depends on the status.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -30,6 +30,7 @@ from hooks.rotation.reports.ready_condition import (
 )
 from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.state.halt import halt_of
+from hooks.values import value_class
 
 MAX_POOLS_IN_STATUS: Final = 50
 """The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
@@ -55,7 +56,7 @@ class Phase(StrEnum):
     DRAINING = "Draining"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PoolStatus:
     """The entry for one NodePool in a RotationPolicy's status. Unknown values are None."""
 
@@ -80,7 +81,7 @@ class PoolStatus:
     drift_loop: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PolicyStatus:
     """The status of a RotationPolicy, and the delay after which it should be computed again."""
 

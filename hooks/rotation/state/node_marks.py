@@ -8,18 +8,19 @@ annotation. Later, noderotation undoes only the recorded actions. An administrat
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.successor.placeholder import label_value
+from hooks.values import value_class
 
 PROTECTIONS: Final = ((names.CORDONED,), (names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED))
 """The annotations of each protection that can be removed from a Node without the others."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeChange:
     """The changes to apply to one Node. An annotation or label whose value is None is removed.
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -34,6 +34,7 @@ from hooks.rotation.successor.images import images_to_pull
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod, images_in, pre_pull_name_for
 from hooks.rotation.successor.taints import placeholder_tolerations
+from hooks.values import value_class
 
 _PULLED: Final = frozenset(
     {"Running", "CreateContainerError", "RunContainerError", "CrashLoopBackOff"}
@@ -52,7 +53,7 @@ _RETRY_TIME: Final = timedelta(minutes=1)
 """How long even a refused image is retried. The kubelet tries three times within a minute."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PullProgress:
     """What one sync does for the pre-pull."""
 

@@ -11,7 +11,6 @@ about those Pods.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 from itertools import product
@@ -30,6 +29,7 @@ from hooks.rotation.successor.pod_requests import (
     total_requests,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
+from hooks.values import value_class
 
 
 class AvoidReason(StrEnum):
@@ -58,7 +58,7 @@ class AvoidReason(StrEnum):
     """The anti-affinity of a Pod on another node keeps a Pod out of the Node's zone."""
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class FitFailure:
     """A record of one Pod that does not fit on the proposed replacement node, and the reason.
 
@@ -70,7 +70,7 @@ class FitFailure:
     why: str
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class Host:
     """A Node that might take over the old node's Pods, together with the Pods that already run on it."""
 

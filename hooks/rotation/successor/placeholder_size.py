@@ -9,7 +9,7 @@ sum would exceed that estimate and fit on no new node of the same type.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import StrEnum
 from fractions import Fraction
 from functools import reduce
@@ -30,9 +30,10 @@ from hooks.rotation.successor.pod_requests import (
     reschedulable_pods,
     reschedulable_requests,
 )
+from hooks.values import value_class
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PlaceholderSize:
     """The resource requests of the placeholder Pod, which reserves capacity for the old node's Pods."""
 
@@ -134,7 +135,7 @@ class ClampOutcome(StrEnum):
     """
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClampedResource:
     """A resource, such as CPU, for which the old node's Pods request more than a new node would offer."""
 
@@ -159,7 +160,7 @@ class ClampedResource:
         return self.band is None or self.shortfall > self.band
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class ClampResult:
     """The result of reducing the placeholder Pod's requests to fit on a new node.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final, TypeAlias
 
 from hooks import names
@@ -20,6 +20,7 @@ from hooks.rotation.successor.requirements import (
     requires_label,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
+from hooks.values import value_class
 
 Term: TypeAlias = tuple[Requirement, ...]
 LabelRequirements: TypeAlias = Mapping[str, Term]
@@ -57,7 +58,7 @@ Karpenter does not know these labels when it provisions a node.
 _MAX_ITEMS_IN_MESSAGE: Final = 5
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class NodeConstraint:
     """One constraint that a Pod places on its node's labels.
 

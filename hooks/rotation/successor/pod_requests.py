@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 from typing import Final
@@ -17,6 +16,7 @@ from hooks import names
 from hooks.rotation.model.pods import Container, Pod
 from hooks.rotation.model.quantity import Quantity, Resources
 from hooks.rotation.model.selectors import Requirement
+from hooks.values import value_class
 
 FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"
@@ -36,7 +36,7 @@ class PodSkipReason(StrEnum):
     NODE_PINNED = "nodePinned"
 
 
-@dataclass(frozen=True, slots=True)
+@value_class
 class PodCounts:
     """The number of Pods on the old node that need capacity on the new node, and the number that need none.
 
