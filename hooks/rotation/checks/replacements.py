@@ -91,15 +91,17 @@ def _to_start_blocker(
 
 
 def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[PendingReplacement]:
-    pool = obs.pool
-    # Also wait for a concurrent rotation that deletes its old node before a new node exists.
+    pool, ended = obs.pool, lane.last_rotation_at
+    # Also wait for a concurrent rotation that deletes its old node before a new node exists. If only blocked
+    # Pods remain on that node, the rotation counts as ended.
     if lane.anchor is not None and lane.mode is not Mode.SURGE:
-        yield PendingReplacement(
-            f"The next rotation waits until the rotation of NodeClaim {lane.anchor} has ended",
-            obs.now,
-        )
-        return
-    ended = lane.last_rotation_at
+        old = (claim for claim in obs.claims if lane.is_waiting and claim.name == lane.anchor)
+        ended = next((claim.deleting_since for claim in old), None)
+        if ended is None:
+            yield PendingReplacement(
+                f"The next rotation waits until the rotation of NodeClaim {lane.anchor} has ended",
+                obs.now,
+            )
     if not isinstance(ended, datetime):
         return
     began = add_clamped(ended, -max_rotation_time(policy, pool.termination_grace_period))

@@ -17,7 +17,7 @@ from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import Rotation
 from hooks.rotation.health.recovery import missing_pods
-from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
@@ -79,7 +79,9 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
     settled = recovered and not any(pod.deleting for pod in pods)
     reserved = workloads_on(reader, claim.node_name) if recovered else lane.workloads
-    if reserved == lane.waiting or not (settled or now - since >= policy.safety.recovery_timeout):
+    # Without a successor, only the recovery of the moved Pods shows that the capacity is back.
+    overdue = (recovered or rotation.is_surge) and now - since >= policy.safety.recovery_timeout
+    if reserved == lane.waiting or not (settled or overdue):
         return Upkeep()
     # The request can be a repeat from long ago.
     if (current := reader.claim(claim.name)) is None or current.uid != claim.uid:
@@ -107,7 +109,8 @@ def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
     if not _have_recovered(reader, move):
         return Upkeep()
     soak = situation.policy.safety.canary_soak
-    proof = proven_at(reader, situation.obs.claims, move.new, soak, now)
+    revision = move.new or expected_revision(situation.obs)
+    proof = proven_at(reader, situation.obs.claims, revision, soak, now)
     proven = proof is not None and proof <= now
     if not proven and not is_pressed_for_time(situation):
         return Upkeep()
