@@ -126,6 +126,9 @@ this annotation.
 UNRECOVERED: Final = PREFIX + "unrecovered"
 """The workloads that did not recover after a rotation (JSON). Their other nodes are skipped."""
 
+SHORTAGES: Final = PREFIX + "shortages"
+"""Since when the workloads that recent rotations have moved had already lacked Ready Pods (JSON)."""
+
 HEALTH_UNKNOWN: Final = PREFIX + "health-unknown"
 """Why the hook server cannot check a workload for which the NodePool waits (JSON). Only reports read it."""
 

@@ -50,12 +50,14 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import (
+    NO_SHORTAGES,
     NOTHING_UNRECOVERED,
     DriftProbe,
     Failures,
     HealthUnknown,
     Move,
     Revision,
+    Shortages,
     Unrecovered,
 )
 from hooks.rotation.model.selectors import Requirement
@@ -245,6 +247,7 @@ def pool_from(shape: PoolShape) -> Pool:
         failures=valid_record(Failures, annotations.get("failures")),
         unrecovered=valid_record(Unrecovered, annotations.get("unrecovered"))
         or NOTHING_UNRECOVERED,
+        shortages=valid_record(Shortages, annotations.get("shortages")) or NO_SHORTAGES,
         health_unknown=valid_record(HealthUnknown, annotations.get("health_unknown")),
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,

@@ -143,6 +143,7 @@ class PoolAnnotations(TypedDict, total=False):
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
     last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]
     failures: Annotated[str, Field(alias=names.VERIFICATION_FAILED)]
+    shortages: Annotated[str, Field(alias=names.SHORTAGES)]
     health_unknown: Annotated[str, Field(alias=names.HEALTH_UNKNOWN)]
     unrecovered: Annotated[str, Field(alias=names.UNRECOVERED)]
     drift_probe: Annotated[str, Field(alias=names.DRIFT_PROBE)]

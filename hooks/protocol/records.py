@@ -16,9 +16,18 @@ from pydantic import ValidationError
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import DriftProbe, Failures, HealthUnknown, Move, Unrecovered
+from hooks.rotation.model.records import (
+    DriftProbe,
+    Failures,
+    HealthUnknown,
+    Move,
+    Shortages,
+    Unrecovered,
+)
 
-Record = TypeVar("Record", Move, Failures, Unrecovered, DriftProbe, PullRecord, HealthUnknown)
+Record = TypeVar(
+    "Record", Move, Failures, Unrecovered, Shortages, DriftProbe, PullRecord, HealthUnknown
+)
 
 STORED_YEARS: Final = range(1970, 9000)
 """The years that a stored time may have. The range leaves room to add any duration to the time."""
@@ -42,8 +51,9 @@ def _parse(kind: type, text: str) -> Any:  # noqa: ANN401 - the cache cannot be 
 
 
 def _has_valid_times(value: object) -> bool:
-    if isinstance(value, Unrecovered):
-        return all(map(_has_valid_times, value.broken))
+    # A named tuple, such as a workload, has no times.
+    if type(value) is tuple:
+        return all(map(_has_valid_times, value))
     if is_dataclass(value):
         return all(_has_valid_times(getattr(value, field.name)) for field in fields(value))
     return not isinstance(value, datetime) or (

@@ -40,6 +40,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}renewed-before",
         f"{PREFIX}freeze",
         f"{PREFIX}awaited",
+        f"{PREFIX}shortages",
         f"{PREFIX}health-unknown",
         VERIFYING,
         LAST_VERIFIED,

@@ -321,16 +321,52 @@ def never_ready(app: App, cpu: str) -> None:
     app.deploy(1, app.template(cpu, {READY_AFTER: "never"}))
 
 
-@entry(AWKWARD)
-def leader(app: App) -> None:
-    """Two replicas, of which only the leader is Ready."""
+@entry(AWKWARD, kind=("Deployment", "StatefulSet"), replicas=(2, 3))
+def leader(app: App, kind: str = "Deployment", replicas: int = 2) -> None:
+    """Several replicas, of which only the leader is Ready."""
 
     def elect(_: Object) -> None:
         for pod in sorted(app.pods(), key=lambda pod: READY_AFTER in annotations_of(pod))[:1]:
             app.annotate(pod, READY_AFTER, None)
 
     app.watch("Pod", "ADDED", elect)
-    app.deploy(2, app.template(LARGE, {READY_AFTER: "never"}))
+    app.deploy(replicas, app.template(LARGE, {READY_AFTER: "never"}), kind)
+
+
+@entry(AWKWARD, cpu=_SIZES)
+def local_volume(app: App, cpu: str = LARGE) -> None:
+    """A Pod whose volume is a disk of its node. An administrator replaces a lost volume after an hour."""
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": app.name}}]
+
+    def request() -> None:
+        size = {"requests": {"storage": "1Gi"}}
+        app.create("v1", "PersistentVolumeClaim", {"resources": size})
+
+    def volume_name() -> str:
+        claim = app.api.get("PersistentVolumeClaim", app.name, app.name)
+        return str(claim["spec"].get("volumeName", ""))
+
+    def bind(pod: Object) -> None:
+        if (node := node_of(pod)) and not volume_name():
+            host = {"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}
+            affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [host]}]}}
+            spec = {"local": {"path": "/data"}, "nodeAffinity": affinity}
+            app.create("v1", "PersistentVolume", spec, name=f"{app.name}-{node}", namespace="")
+            app.change("PersistentVolumeClaim", volumeName=f"{app.name}-{node}")
+
+    def start_again() -> None:
+        app.api.delete("PersistentVolumeClaim", app.name, app.name)
+        request()
+        app.api.delete("Pod", f"{app.name}-0", app.name)
+
+    def notice_loss(node: Object) -> None:
+        if volume_name() == f"{app.name}-{name_of(node)}":
+            app.after(HOUR, start_again)
+
+    request()
+    app.watch("Pod", "MODIFIED", bind)
+    app.watch("Node", "DELETED", notice_loss)
+    app.deploy(1, app.template(cpu, volumes=volumes), "StatefulSet")
 
 
 @entry(INCIDENTS)

@@ -15,6 +15,7 @@ import pytest
 from simulator.cluster.karpenter import names as karpenter
 from simulator.cluster.karpenter.nodepool import template
 from simulator.cluster.objects import name_of, namespace_of
+from tests.scenarios.stage import Object
 from tests.twin import catalogue
 from tests.twin.apps import LARGE, SMALL, App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
@@ -28,6 +29,9 @@ NEVER = 1000 * DAY
 FIRST_CHANCE = 9 * DAY + HOUR
 """When the first window opens in which the nodes are due."""
 FOUR_LANES = {"surge": {"parallelism": 4}}
+EITHER_STRATEGY = pytest.mark.parametrize(
+    "features", [{}, {"strategy": "Recreate"}], ids=["Surge", "Recreate"]
+)
 
 
 def app(situation: Callable[..., None], after: timedelta = 14 * HOUR, **values: object) -> Arrival:
@@ -56,6 +60,39 @@ def test_a_pdb_that_an_operator_closes_after_each_move_is_never_forced() -> None
     assert rotated >= 4
 
 
+def test_a_pdb_that_an_operator_closes_two_hours_before_an_expiry_is_not_forced() -> None:
+    def maintenance(it: App) -> None:
+        it.deploy(2, kind="StatefulSet")
+        it.budget(maxUnavailable=1, owned=True)
+        it.after(8 * DAY, lambda: it.change("PodDisruptionBudget", maxUnavailable=0))
+        it.after(14 * DAY + 5 * MINUTE, lambda: it.change("PodDisruptionBudget", maxUnavailable=1))
+
+    # The nodes expire on Wednesday at 04:00.
+    run = judged(Cluster([app(maintenance, 2 * DAY + 4 * HOUR)], 17 * DAY, days=EVERY_DAY))
+    assert counts(run, FORCED, EXPIRED) == (0, 2)
+
+
+def test_no_node_is_rotated_ahead_if_its_successor_would_have_the_same_last_window() -> None:
+    """Only five minutes of two nodes' last window are usable."""
+    arrivals = [
+        app(catalogue.single, 3 * DAY + 1191 * MINUTE, kind="StatefulSet"),
+        app(catalogue.web, 3 * DAY + 747 * MINUTE),
+        app(catalogue.pipeline, 4 * DAY + 132 * MINUTE),
+    ]
+    features = {
+        "ageThreshold": "calendar",
+        "rotateAhead": True,
+        "prePull": {"enabled": True},
+        "surge": {"parallelism": 4, "cooldownAfter": "2m"},
+        "jobs": {"closeBefore": "3h", "maxClosedNodes": "50%"},
+    }
+    exclusion = Period(MONDAY + 14 * DAY, MONDAY + 20 * DAY)
+    cluster = Cluster(
+        arrivals, 33 * DAY, grace=10 * MINUTE, exclusion=exclusion, features=features, seed=198
+    )
+    assert counts(judged(cluster), EXPIRED) == (0,)
+
+
 @pytest.mark.parametrize("pdb", [True, False])
 def test_a_quorum_that_lacks_a_member_for_five_days_keeps_the_other_two(pdb: bool) -> None:
     quorum = app(catalogue.quorum, fails=8 * DAY, down=5 * DAY, pdb=pdb)
@@ -76,16 +113,22 @@ def test_a_protection_that_ends_before_the_expiry_is_not_forced_ahead_of_an_excl
     assert counts(run, FORCED, EXPIRED) == (0, 1)
 
 
-def test_drains_that_are_blocked_for_a_day_let_the_healthy_nodes_go_on() -> None:
+@EITHER_STRATEGY
+def test_drains_that_are_blocked_for_a_day_let_the_healthy_nodes_go_on(features: Object) -> None:
     pinned = [Arrival(f"pinned-{n}", catalogue.pinned) for n in range(3)]
-    run = judged(Cluster([*pinned, *singles(6)], grace=DAY, duration=15 * DAY))
+    run = judged(Cluster([*pinned, *singles(6)], grace=DAY, duration=15 * DAY, features=features))
     assert counts(run, EXPIRED, FORCED) == (0, 3)
 
 
-def test_a_drain_that_a_quota_blocks_for_ever_names_the_quota_and_blocks_no_other_node() -> None:
+@EITHER_STRATEGY
+def test_a_drain_that_a_quota_blocks_for_ever_names_the_quota_and_blocks_no_other_node(
+    features: Object,
+) -> None:
     arrivals = [app(catalogue.pinned, quota=True), app(catalogue.single, cpu=SMALL), *singles(1)]
     # The successor of the blocked node becomes due too.
-    cluster = Cluster(arrivals, 7 * DAY, 4 * DAY, None, days=EVERY_DAY, graceful_drain=True)
+    cluster = Cluster(
+        arrivals, 7 * DAY, 4 * DAY, None, days=EVERY_DAY, features=features, graceful_drain=True
+    )
     run = judged(cluster)
     assert counts(run, EXPIRED, OUTAGE) == (0, 0)
     assert [drain.gone for drain in run.drains].count(cluster.end) == 1
@@ -223,7 +266,6 @@ def test_statefulsets_that_share_the_label_app_are_moved_one_at_a_time() -> None
         app(catalogue.never_ready, cpu="64"),
         app(catalogue.unfinished_rollout, paused=True),
         app(catalogue.runner, pdb=True),
-        app(catalogue.leader),
         app(catalogue.template_edits),
     ],
     ids=lambda arrival: arrival.name,
@@ -233,6 +275,22 @@ def test_an_untidy_cluster_is_rotated_without_a_halt(arrival: Arrival) -> None:
     run = judged(cluster)
     assert counts(run, EXPIRED, KILLED, FORCED) == (0, 0, 0)
     assert run.messages("RotationHalted") == []
+
+
+@pytest.mark.parametrize(("kind", "replicas"), [("Deployment", 2), ("StatefulSet", 3)])
+def test_a_leader_is_rotated_although_its_standbys_are_never_ready(
+    kind: str, replicas: int
+) -> None:
+    run = judged(Cluster([app(catalogue.leader, kind=kind, replicas=replicas)], 30 * DAY))
+    assert counts(run, EXPIRED, FORCED) == (0, 0)
+    assert run.messages("RotationHalted") == run.messages("WorkloadNotRecovered") == []
+
+
+def test_a_local_volume_lasts_as_long_as_with_karpenter_alone() -> None:
+    run = judged(Cluster([app(catalogue.local_volume), *singles(1)]))
+    assert counts(run, EXPIRED, ROTATED) == (1, 1)
+    assert "local-volume-0" in run.messages("NoSuccessorPossible")[0]
+    assert max(end - start for _, (start, end) in outages(run)) < 2 * HOUR
 
 
 def test_lasting_blockers_on_every_node_are_forced_inside_the_last_window() -> None:

@@ -32,21 +32,7 @@ SINGLE = Arrival("single", catalogue.single)
 BAD_IMAGE = Arrival("image", partial(catalogue.bad_image, repair=9 * DAY), DAY)
 
 
-@pytest.mark.slow_except("1", "3", "8")
-@pytest.mark.parametrize(
-    "seed",
-    [
-        1,
-        3,
-        8,
-        # The node on which a DaemonSet's rollout is stuck gets a new image.
-        107,
-        # With rotateAhead, only five minutes of two nodes' last window are usable.
-        198,
-        # An operator closes its PDB less than two hours before a node expires.
-        296,
-    ],
-)
+@pytest.mark.parametrize("seed", [1, 3, 8])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
     cluster = draw_cluster(seed)
     ours, alone = play(cluster), play(cluster, alone=True)

@@ -38,6 +38,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
     """Return every breach of a rule in the run with noderotation."""
     rules = {
         "forced": _forced_pods(ours, alone),
+        "lost": _lost_volumes(ours),
         "killed": _killed_jobs(ours),
         "expired": _healthy_nodes_that_expired(ours),
         "halted": _halts_without_cause(ours),
@@ -82,6 +83,12 @@ def _was_lasting(run: Timeline, stop: Stop) -> bool:
     return stop.drain.at - closed >= 7 * DAY
 
 
+def _lost_volumes(run: Timeline) -> Iterator[str]:
+    for stop in run.stops:
+        if stop.drain.rotated and _has_local_volume(stop.pod):
+            yield f"{stop} lost its local volume before the node's expiry"
+
+
 def _killed_jobs(run: Timeline) -> Iterator[str]:
     for stop in (stop for stop in run.stops if stop.killed):
         drain = stop.drain
@@ -122,11 +129,19 @@ def _time_without_obstacle(run: Timeline, node: str, window: Period) -> timedelt
         pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
         short = _short_of_pods(run, at)
         if not run.is_halted(at) and not any(
-            is_terminating(pod) or run.is_blocked(pod, at) or namespace_of(pod) in short
+            is_terminating(pod)
+            or run.is_blocked(pod, at)
+            or namespace_of(pod) in short
+            or _has_local_volume(pod)
             for pod in pods
         ):
             free += _SAMPLE
     return free
+
+
+def _has_local_volume(pod: Obj) -> bool:
+    """Return whether a drain destroys the Pod's data. Every volume in the catalogue is a local one."""
+    return any("persistentVolumeClaim" in each for each in pod["spec"].get("volumes", ()))
 
 
 def _short_of_pods(run: Timeline, at: datetime) -> set[str]:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from hooks import names
 from hooks.rotation.checks.drain_blockers import do_not_disrupt_blocker
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
+from hooks.rotation.health.shortages import short_since
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
@@ -50,23 +51,8 @@ def outlook_of_age(since: ParsedTime, doubt: str, *, expected_to_end: bool = Fal
 
 def outlook_of_shortage(reader: Reader, workloads: Sequence[Workload]) -> Outlook:
     """Return the outlook of degraded workloads, going by the one that lost a Pod last."""
-    since = max(_short_since(reader, workload) for workload in workloads)
+    since = max(short_since(reader, workload) for workload in workloads)
     return outlook_of_age(since, "the workload may recover")
-
-
-def _short_since(reader: Reader, workload: Workload) -> datetime:
-    """Return since when the workload has lacked Ready Pods: NEVER if unknown, and ALWAYS if it lacks none."""
-    health = read_health(reader, workload)
-    if health.ready >= health.size:
-        return ALWAYS
-    # Nothing shows since when a Pod has been missing.
-    pods = health.pods if len(health.pods) >= health.size else ()
-    times = (pod.ready_since or pod.created for pod in pods if not pod.ready)
-    since = max((at for at in times if isinstance(at, datetime)), default=NEVER)
-    # A Deployment's condition outlasts the replacement of a Pod that is never Ready, such as a standby.
-    controller = None if workload.labels is not None else reader.controller(*workload.identity)
-    reported = None if controller is None else controller.unavailable_since
-    return min(since, reported) if isinstance(reported, datetime) else since
 
 
 def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:

@@ -30,6 +30,7 @@ POOL_KEYS: Final = (
     names.LAST_VERIFIED,
     names.VERIFICATION_FAILED,
     names.UNRECOVERED,
+    names.SHORTAGES,
     names.HEALTH_UNKNOWN,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,

@@ -10,11 +10,13 @@ from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.parsed import ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import (
+    NO_SHORTAGES,
     NOTHING_UNRECOVERED,
     DriftProbe,
     Failures,
     HealthUnknown,
     Move,
+    Shortages,
     Unrecovered,
 )
 from hooks.rotation.model.selectors import Requirement
@@ -41,6 +43,7 @@ class Pool:
     last_verified: Move | None = None
     failures: Failures | None = None
     """The ``verification-failed`` annotation."""
+    shortages: Shortages = NO_SHORTAGES
     health_unknown: HealthUnknown | None = None
     unrecovered: Unrecovered = NOTHING_UNRECOVERED
     drift_probe: DriftProbe | None = None

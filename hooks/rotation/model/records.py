@@ -150,6 +150,28 @@ NOTHING_UNRECOVERED: Final = Unrecovered()
 
 
 @value_class
+class Shortage:
+    """A workload that already lacked Ready Pods when a rotation began to move it."""
+
+    workload: str
+    """The workload's title."""
+    missing: int
+    since: datetime
+    until: datetime
+    """When the rotation has replaced the Pods. A Pod that turns unready later begins a new shortage."""
+
+
+@value_class
+class Shortages:
+    """The shortages that a NodePool's recent rotations have found, oldest record first."""
+
+    workloads: tuple[Shortage, ...] = ()
+
+
+NO_SHORTAGES: Final = Shortages()
+
+
+@value_class
 class DriftProbe:
     """A rotation that tests whether the NodePool's new nodes are Drifted from their creation."""
 

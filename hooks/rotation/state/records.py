@@ -18,13 +18,14 @@ from hooks.rotation.model.records import (
     HealthUnknown,
     Move,
     Revision,
+    Shortages,
     Unrecovered,
     Workload,
 )
 
 
 def to_annotation(
-    record: Move | Failures | Unrecovered | DriftProbe | PullRecord | HealthUnknown,
+    record: Move | Failures | Unrecovered | Shortages | DriftProbe | PullRecord | HealthUnknown,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))

@@ -40,6 +40,7 @@ from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.drift import record_drift_start
 from hooks.rotation.steps.protect import unprotect
+from hooks.rotation.steps.shortages import record_shortages
 
 
 def begin(view: View) -> Decision:
@@ -125,6 +126,7 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     for_drift = candidate.only_drifted and not early
     changes = record_drift_start(view, candidate.claim) if for_drift else {}
     changes |= record_nodes_at_risk(selection.ahead) if early else {}
+    changes |= record_shortages(candidate)
     if candidate.move is not None:
         changes[names.MOVING] = to_annotation(candidate.move)
     # The delete guard can work out a node's own last chance, but not one that the queue causes.

@@ -17,10 +17,13 @@ from hooks.rotation.checks.hazards import (
     is_last_chance,
     job_hazards,
 )
+from hooks.rotation.health.shortages import shortages_on
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
+from hooks.rotation.model.records import Shortage, Shortages
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim, pod, reader_of
 
 HOUR, DAY = 60 * MINUTE, timedelta(days=1)
@@ -102,6 +105,36 @@ def test_a_degraded_workload_is_lasting_a_week_after_its_last_pod_failed() -> No
     down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - n * DAY) for n in (1, 2))
     assert allowed(pod("db-0"), *down, wanted=3) == NOW + 6 * DAY
     assert allowed(pod("db-0"), pod("db-1", "other", ready=False), wanted=3) == IMMINENT
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        pytest.param({}, NOW, id="a rotation replaced the Pod"),
+        pytest.param({"until": NOW - 2 * DAY}, NOW + 6 * DAY, id="the Pod failed later"),
+        pytest.param({"missing": 1}, NOW + 6 * DAY, id="a further Pod has failed"),
+        pytest.param({"workload": "StatefulSet shop/web"}, NOW + 6 * DAY, id="another workload"),
+    ],
+)
+def test_a_shortage_outlasts_the_rotation_of_its_pods(
+    changes: dict[str, Any], expected: datetime
+) -> None:
+    record = replace(Shortage("StatefulSet shop/db", 2, LAST_WEEK, NOW - DAY), **changes)
+    pool = Pool("other", "uid", shortages=Shortages((record,)))
+    down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - DAY) for n in (1, 2))
+    assert allowed(pod("db-0"), *down, wanted=3, pools=[pool]) == expected
+
+
+@pytest.mark.parametrize(
+    ("age", "error", "count"), [(DAY, None, 1), (HOUR, None, 0), (DAY, Refused(403, "no"), 0)]
+)
+def test_a_shortage_is_recorded_if_it_is_known_to_be_a_day_old(
+    age: timedelta, error: Refused | None, count: int
+) -> None:
+    pods = pod("db-0", ready=False, ready_since=NOW - age), pod("db-1", "other"), pod("web-0")
+    reader = reader_of(*pods, wanted={"db": 2, "web": 1}, error=error)
+    expected = Shortage("StatefulSet shop/db", 1, NOW - age, NOW + HOUR)
+    assert list(shortages_on(reader, "old", NOW, NOW + HOUR)) == [expected] * count
 
 
 def test_all_blockers_must_be_lasting() -> None:

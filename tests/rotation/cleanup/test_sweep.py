@@ -143,6 +143,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "verification-failed",
             "drift-probe",
             "unrecovered",
+            "shortages",
             "health-unknown",
             "waiting",
             "registered-since",
