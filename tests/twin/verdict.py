@@ -176,7 +176,7 @@ def _halts_without_cause(run: Timeline) -> Iterator[str]:
 
 
 def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
-    """Return the rotations that stopped a Ready Pod whose replacement then came onto a bad node."""
+    """Return the rotations that stopped a healthy Pod whose replacement then came onto a bad node."""
     pods = (life[-1].obj for life in run.lives("Pod"))
     victims = [pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes]
 
@@ -184,9 +184,15 @@ def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
         during = stop.drain.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
         return during and namespace_of(pod) == stop.app
 
-    stops = (stop for stop in run.stops if stop.drain.rotated and is_serving(stop.pod))
+    stops = (stop for stop in run.stops if stop.drain.rotated and _is_healthy(stop.pod))
     lost = {s.drain.node: s.drain for s in stops if any(replaces(pod, s) for pod in victims)}
     return list(lost.values())
+
+
+def _is_healthy(pod: Obj) -> bool:
+    """Return whether the Pod is Ready, and not just between two of its hundreds of crashes."""
+    states = pod["status"].get("containerStatuses", ())
+    return is_serving(pod) and all(each["restartCount"] < 100 for each in states)
 
 
 def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
