@@ -17,7 +17,7 @@ import pytest
 from hypothesis import settings
 
 # Scenarios assert outside of test modules.
-pytest.register_assert_rewrite("tests.scenarios")
+pytest.register_assert_rewrite("tests.scenarios", "tests.twin.situations")
 sys.path.append(str(Path(__file__).parents[1]))
 
 from tests.support.sizes import sized  # noqa: E402 - needs the checkout on the path

@@ -113,7 +113,7 @@ class Rotations:
         if move is not None and move.canary:
             until = model.canaries.blocks_while_waiting(node, model.now, model.queue)
             if until <= model.now:
-                move = replace(move, canary=False)
+                move = replace(move, canary=False, proven=False)
             else:
                 model.events.schedule_at(until, partial(self._wait, node))
         reserved = node.load.blocked or lane.reserved

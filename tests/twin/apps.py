@@ -77,15 +77,15 @@ class App:
     def budget(self, *, owned: bool = False, **limit: int) -> None:
         """Create a PDB over all Pods of the workload."""
         spec = {"selector": {"matchLabels": {"app": self.name}}, **limit}
-        self.create("policy/v1", "PodDisruptionBudget", spec, **(self._owner if owned else {}))
+        self.create("policy/v1", "PodDisruptionBudget", spec, **(self.owner if owned else {}))
 
     def run_pod(self, template: Object) -> None:
         """Create a Pod that a custom controller owns, and does not recreate."""
         name = f"{self.name}-{int(self.now().timestamp())}"
-        self.create("v1", "Pod", template["spec"], name=name, **template["metadata"], **self._owner)
+        self.create("v1", "Pod", template["spec"], name=name, **template["metadata"], **self.owner)
 
     @property
-    def _owner(self) -> Object:
+    def owner(self) -> Object:
         owner = {"apiVersion": "example.com/v1", "kind": "Custom", "name": self.name}
         return {"ownerReferences": [owner | {"uid": self.name, "controller": True}]}
 

@@ -7,8 +7,6 @@ created on Monday at 14:00. They become due in the second week, and expire on th
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import timedelta
-from functools import partial
 
 import pytest
 
@@ -17,41 +15,21 @@ from simulator.cluster.karpenter.nodepool import template
 from simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
 from tests.twin import catalogue
-from tests.twin.apps import LARGE, SMALL, App
+from tests.twin.apps import SMALL, App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
-from tests.twin.measures import EXPIRED, FORCED, KILLED, OUTAGE, ROTATED, measure, outages
+from tests.twin.measures import EXPIRED, FORCED, KILLED, OUTAGE, ROTATED, outages
 from tests.twin.playing import play
-from tests.twin.timeline import Timeline, node_of
-from tests.twin.verdict import breaches, nodes_lost_to_bad_nodes
+from tests.twin.situations import NEVER, app, counts, judged, singles
+from tests.twin.timeline import node_of
+from tests.twin.verdict import nodes_lost_to_bad_nodes
 
 pytestmark = pytest.mark.slow
-NEVER = 1000 * DAY
 FIRST_CHANCE = 9 * DAY + HOUR
 """When the first window opens in which the nodes are due."""
 FOUR_LANES = {"surge": {"parallelism": 4}}
 EITHER_STRATEGY = pytest.mark.parametrize(
     "features", [{}, {"strategy": "Recreate"}], ids=["Surge", "Recreate"]
 )
-
-
-def app(situation: Callable[..., None], after: timedelta = 14 * HOUR, **values: object) -> Arrival:
-    return Arrival(situation.__name__.replace("_", "-"), partial(situation, **values), after)
-
-
-def singles(count: int, cpu: str = LARGE) -> list[Arrival]:
-    situation = partial(catalogue.single, cpu=cpu)
-    return [Arrival(f"{cpu}-{n}", situation, 15 * HOUR + 5 * n * MINUTE) for n in range(count)]
-
-
-def judged(cluster: Cluster) -> Timeline:
-    """Return the run with noderotation, which has kept the rules of the twin test."""
-    ours = play(cluster)
-    assert breaches(ours, play(cluster, alone=True)) == []
-    return ours
-
-
-def counts(run: Timeline, *names: str) -> tuple[int, ...]:
-    return tuple(map(measure(run).__getitem__, names))
 
 
 def test_a_pdb_that_an_operator_closes_after_each_move_is_never_forced() -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from typing import Final
 
 from hooks.rotation.health.controllers import identifying_labels
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -17,6 +18,8 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, budgets_of
 from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
+
+_IDENTITY_LABELS: Final = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
 
 
 def read_budgets(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
@@ -76,6 +79,10 @@ def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
     alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
     # A Pod of a ReplicaSet, or a Pod without a controller, is assumed to have no special role.
     if not alone or pod.controller_kind in {"", "ReplicaSet"}:
+        return False
+    # No failover moves the labels that a StatefulSet gives to one of its Pods.
+    labels = {key: value for key, value in pod.labels.items() if key not in _IDENTITY_LABELS}
+    if not pdb_selects_pod(budget, replace(pod, labels=labels)):
         return False
     try:
         others = reader.pods_in(pod.namespace, Selector(identifying_labels(pod)))

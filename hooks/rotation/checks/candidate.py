@@ -272,7 +272,15 @@ class Candidate:
 
     def is_on_last_chance(self, hazards: Sequence[Hazard]) -> bool:
         """Return whether waiting would make this node, or a node queued behind it, miss its deadline."""
-        if sum(lane.is_waiting for lane in self.situation.other_lanes) >= MAX_WAITING:
+        waiting = [lane for lane in self.situation.other_lanes if lane.is_waiting]
+        # A forced drain shows only at its end whether the new nodes work, and cannot be undone.
+        repeats_a_risk = (
+            any(lane.moving is not None and lane.moving.tests_revision for lane in waiting)
+            and not all(each.reason.traits.evictable for each in hazards)
+            and self.move is not None
+            and self.move.canary
+        )
+        if repeats_a_risk or len(waiting) >= MAX_WAITING:
             return False
         return self.pressed_by_queue or self._on_own_last_chance(hazards)
 

@@ -80,7 +80,7 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)
         try:
-            found += _eviction_hazards(reader, safety, pod, pods, budgets, now)
+            found += _eviction_hazards(reader, safety, pod, pods, budgets)
         except ReadTimeoutError:
             raise
         except ReadError as error:
@@ -213,12 +213,7 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
 
 
 def _eviction_hazards(
-    reader: Reader,
-    safety: Safety,
-    pod: Pod,
-    pods: Sequence[Pod],
-    budgets: Sequence[Budget],
-    now: datetime,
+    reader: Reader, safety: Safety, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
 ) -> Iterator[Hazard]:
     """Yield the reasons why evicting ``pod`` would fail, or would hurt its workload.
 
@@ -232,18 +227,18 @@ def _eviction_hazards(
     if len(matching) > 1:
         pdb_names = ", ".join(sorted(budget.name for budget in matching))
         why = f"matches {len(matching)} PodDisruptionBudgets ({pdb_names}) and cannot be evicted"
-        yield _hazard(refusal, pod, why, outlook_of_budgets(reader, matching, now))
+        yield _hazard(refusal, pod, why, outlook_of_budgets(reader, matching))
     elif binding and binding[0].stale:
         why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
         yield _hazard(Reason.HEALTH_UNKNOWN, pod, f"may not be safe to evict, because {why}")
     elif binding and binding[0].allowed <= 0:
         why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
-        yield _hazard(
-            refusal, pod, f"is covered by {why}", outlook_of_budgets(reader, binding, now)
-        )
-    elif ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
+        yield _hazard(refusal, pod, f"is covered by {why}", outlook_of_budgets(reader, binding))
+    # A PDB that is closed whatever the workload's health must not hide that the workload is degraded.
+    limits = [pdb for pdb in binding if len(matching) == 1 and not pdb.never_allows]
+    if ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
         yield from _unrecovered_hazards(reader, pod) or _degradation_hazards(
-            reader, pod, pods, binding
+            reader, pod, pods, limits
         )
 
 

@@ -25,9 +25,9 @@ from hooks.rotation.policy.schedule import deadline, duration_or_none
 
 LASTING_AGE: Final = timedelta(days=7)
 """The age from which any blocker is lasting. A week covers nights and weekends."""
-_DAY: Final = timedelta(days=1)
-_FIRST_STATUS: Final = timedelta(minutes=1)
-"""How long after a PDB's creation a change of its condition may just be its first status."""
+_WEEKEND: Final = timedelta(days=3)
+_INSTALLATION: Final = timedelta(hours=1)
+"""A PDB that closed this soon after the creation of its workload counts as always closed."""
 
 
 class Outlook(NamedTuple):
@@ -71,7 +71,7 @@ def forced_by_karpenter(claim: Claim) -> datetime:
     return add_clamped(deadline(claim) or NEVER, grace)
 
 
-def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget], now: datetime) -> Outlook:
+def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget]) -> Outlook:
     """Return the outlook of the PDB that refuses a Pod's eviction, or of the several PDBs that match it."""
     times = (each.created for each in budgets if isinstance(each.created, datetime))
     since = max(times, default=None) if len(budgets) > 1 else budgets[0].changed
@@ -79,7 +79,7 @@ def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget], now: datetime)
         doubt = f"the PodDisruptionBudget's owner, {owner}, may change it"
         return outlook_of_age(since, doubt, expected_to_end=True)
     try:
-        return LASTING if len(budgets) > 1 else _outlook_as_written(reader, budgets[0], now)
+        return LASTING if len(budgets) > 1 else _outlook_as_written(reader, budgets[0])
     except ReadTimeoutError:
         raise
     except ReadError as error:
@@ -89,9 +89,9 @@ def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget], now: datetime)
         return outlook_of_age(since, doubt)
 
 
-def _outlook_as_written(reader: Reader, budget: Budget, now: datetime) -> Outlook:
+def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     """Return the outlook of a PDB that allows no disruption, and that no operator owns."""
-    changed, created = budget.changed, budget.created
+    changed = budget.changed
     recovers = "the PodDisruptionBudget allows an eviction again when its workload has recovered"
     if not budget.never_allows:
         return outlook_of_age(changed, recovers)
@@ -105,15 +105,11 @@ def _outlook_as_written(reader: Reader, budget: Budget, now: datetime) -> Outloo
             if _scales(each, workload) and each.max_replicas > health.size:
                 doubt = f"HorizontalPodAutoscaler {each.name} can add a Pod"
                 return outlook_of_age(changed, doubt, expected_to_end=True)
-    # Anything can scale a workload or edit a PDB on a daily schedule.
-    if (
-        isinstance(changed, datetime)
-        and isinstance(created, datetime)
-        and changed - created > _FIRST_STATUS
-        and now - changed < _DAY
-    ):
-        doubt = "the PodDisruptionBudget allowed an eviction within the last day"
-        return outlook_of_age(changed, doubt)
+    # Anything can scale a workload, or create or edit a PDB, on a schedule.
+    births = (at for at in (budget.created, *(p.created for p in pods)) if isinstance(at, datetime))
+    if isinstance(changed, datetime) and changed - min(births, default=changed) > _INSTALLATION:
+        doubt = "the workload's Pods could be evicted until recently"
+        return Outlook(add_clamped(changed, _WEEKEND), doubt)
     return LASTING
 
 

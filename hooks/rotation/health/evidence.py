@@ -2,17 +2,28 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move, version_of
-from hooks.rotation.health.recovery import has_only_failed, moved_pods, pods_after_move
+from hooks.rotation.health.recovery import (
+    has_only_failed,
+    missing_pods,
+    moved_pods,
+    pods_after_move,
+)
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Move, Workload
 
 _MAX_PODS_EXAMINED: Final = 20
+_MISSING_OBJECT: Final = re.compile(
+    r"(ErrImagePull|ImagePullBackOff|CreateContainerConfigError)(?!.*no match for platform)"
+    r".*(not found|manifest unknown)"
+)
+"""What the kubelet reports for an image tag, a Secret or a ConfigMap that exists for no node."""
 
 
 def new_claims(claims: Sequence[Claim], move: Move) -> list[Claim]:
@@ -50,9 +61,20 @@ def fails_on_new_node(
         )
 
     return (workload.finite and has_only_failed(reader, move, workload)) or any(
-        not _is_the_only_one_not_to_start(reader, pod, workload)
+        not _would_start_nowhere(reader, pod, workload)
         and not version_fails_on_old_node(pod, pods, is_known_to_work)
         for pod in failing[:_MAX_PODS_EXAMINED]
+    )
+
+
+def lags_during_drain(
+    reader: Reader, claims: Sequence[Claim], move: Move, workload: Workload
+) -> bool:
+    """Return whether the workload lacks Ready Pods, or has a new Pod that is not Ready on a canary's node."""
+    # The graceful drain keeps the old Pod Ready while its replacement fails.
+    was_steady = not (workload.unready or workload.finite)
+    return bool(missing_pods(reader, workload, move.started)) or (
+        move.canary and was_steady and fails_on_new_node(reader, claims, move, workload)
     )
 
 
@@ -72,9 +94,11 @@ def version_fails_on_old_node(
     return any(map(is_old, nodes[:_MAX_PODS_EXAMINED]))
 
 
-def _is_the_only_one_not_to_start(reader: Reader, pod: Pod, workload: Workload) -> bool:
-    """Return whether the Pod never started, as with a deleted image, while other workloads run beside it."""
+def _would_start_nowhere(reader: Reader, pod: Pod, workload: Workload) -> bool:
+    """Return whether the Pod never started, and lacks an object or runs beside workloads that did."""
     if pod.phase != "Pending" or pod.restarts:
         return False
     others = ready_pods_to_move(reader.pods_on(pod.node_name))
-    return any(not belongs_to(other, workload) for other in others)
+    return bool(_MISSING_OBJECT.match(pod.problem)) or any(
+        not belongs_to(other, workload) for other in others
+    )

@@ -125,12 +125,16 @@ def moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
     return [pod for pod in pods_after_move(reader, move, workload) if _is_newer(pod, move.started)]
 
 
-def has_scaled_down(reader: Reader, workload: Workload) -> bool:
+def has_scaled_down(reader: Reader, move: Move, workload: Workload) -> bool:
     """Return whether a custom controller has fewer Pods than before, all of which are Ready.
 
     Ask this only after the controller has had ample time to recreate its Pods.
     """
-    return workload.labels is not None and not read_health(reader, workload).unready
+    health = read_health(reader, workload)
+    if workload.labels is None or health.unready:
+        return False
+    # An operator that has created no Pod may be down, so the next drain would cost another member.
+    return workload.finite or not health.ready or bool(moved_pods(reader, move, workload))
 
 
 def is_progressing(reader: Reader, move: Move, workload: Workload, recently: datetime) -> bool:

@@ -17,7 +17,7 @@ from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import belongs_to, read_pods
-from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
+from hooks.rotation.health.evidence import fails_on_new_node, got_no_node, lags_during_drain
 from hooks.rotation.health.recovery import (
     has_relapsed,
     has_scaled_down,
@@ -140,7 +140,7 @@ def _review_long_drain(view: View, policy: Policy, lane: Lane) -> Review:
             each
             for each in move.workloads
             if not any(belongs_to(pod, each) for pod in leaving)
-            and missing_pods(reader, each, move.started)
+            and lags_during_drain(reader, view.obs.claims, move, each)
             and is_stuck(reader, move, each, view.now - time_to_recover(move, policy.safety, each))
         ]
         if stuck and (setback := _Verification(view, policy, lane, move).setback(stuck)):
@@ -334,7 +334,7 @@ class _Verification:
             each
             for each in lagging
             if each.identity not in later
-            and not has_scaled_down(reader, each)
+            and not has_scaled_down(reader, move, each)
             and not is_progressing(reader, move, each, recently)
         ]
         if not broken:

@@ -16,6 +16,7 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import Rotation
+from hooks.rotation.health.evidence import lags_during_drain
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import Upkeep, delay_until_next_sync
@@ -103,10 +104,10 @@ def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
     """Let a canary whose drain waits stop blocking the NodePool, if it has broken nothing so far.
 
     That happens once its revision is proven, or when a node would otherwise expire. In the second case,
-    the next rotation is a canary again.
+    the next rotation is a canary again, and cannot be a forced one.
     """
     reader, now = rotation.brief_reader, rotation.now
-    if not _have_recovered(reader, move):
+    if any(lags_during_drain(reader, situation.obs.claims, move, each) for each in move.workloads):
         return Upkeep()
     soak = situation.policy.safety.canary_soak
     revision = move.new or expected_revision(situation.obs)

@@ -24,6 +24,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
 from hooks.rotation.model.records import Shortage, Shortages
+from hooks.rotation.model.selectors import Selector
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim, pod, reader_of
 
 HOUR, DAY = 60 * MINUTE, timedelta(days=1)
@@ -61,11 +62,9 @@ def allowed(*pods: Pod, **objects: Any) -> datetime:
         pytest.param({}, {"scalers": [replace(SCALER, target_kind="Db")]}, NEVER, id="custom"),
         pytest.param({}, {"scalers": Refused(403, "forbidden")}, IMMINENT, id="no permission"),
         pytest.param({"opens_with_more_pods": False}, {"scalers": [SCALER]}, ALWAYS, id="zero"),
-        pytest.param({"created": NOW, "changed": NOW}, {}, ALWAYS, id="it was never open"),
-        pytest.param(
-            {"created": LAST_WEEK, "changed": NOW - DAY}, {}, ALWAYS, id="closed for a day"
-        ),
-        pytest.param({"created": LAST_WEEK, "changed": NOW}, {}, NOW + 7 * DAY, id="open today"),
+        pytest.param({"changed": LAST_WEEK + MINUTE}, {}, ALWAYS, id="it was never open"),
+        pytest.param({"created": NOW, "changed": NOW}, {}, NOW + 3 * DAY, id="newer than its Pod"),
+        pytest.param({"created": LAST_WEEK, "changed": NOW}, {}, NOW + 3 * DAY, id="open today"),
         pytest.param({"owner": "Db db", "changed": LAST_WEEK}, {}, NOW, id="closed for a week"),
     ],
 )
@@ -135,6 +134,20 @@ def test_a_shortage_is_recorded_if_it_is_known_to_be_a_day_old(
     reader = reader_of(*pods, wanted={"db": 2, "web": 1}, error=error)
     expected = Shortage("StatefulSet shop/db", 1, NOW - age, NOW + HOUR)
     assert list(shortages_on(reader, "old", NOW, NOW + HOUR)) == [expected] * count
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_pdbs_that_never_open_do_not_hide_a_degraded_workload(count: int) -> None:
+    pdbs = [replace(STRICT, name=f"db-{n}", changed=LAST_WEEK) for n in range(count)]
+    down = pod("db-1", "other", ready=False, ready_since=NOW - DAY)
+    assert allowed(pod("db-0"), down, wanted=2, pdbs=pdbs) == NOW + 6 * DAY
+
+
+def test_a_pdb_that_names_one_member_is_not_expected_to_fail_over() -> None:
+    identity = {"statefulset.kubernetes.io/pod-name": "db-0"}
+    pdb = replace(STRICT, selector=Selector(tuple(identity.items())))
+    pods = pod("db-0", labels={"app": "db", **identity}), pod("db-1", "other")
+    assert allowed(*pods, wanted=2, pdbs=[pdb]) == ALWAYS
 
 
 def test_all_blockers_must_be_lasting() -> None:

@@ -56,6 +56,21 @@ def test_a_pod_that_never_started_does_not_count_if_other_workloads_run_there(
     assert is_evidence(failing, pod("web-0", "new", ready=others_run)) is expected
 
 
+@pytest.mark.parametrize(
+    ("problem", "expected"),
+    [
+        ('ImagePullBackOff: Back-off pulling image "db:1": ErrImagePull: db:1: not found', False),
+        ("ErrImagePull: reading manifest 1 in db: manifest unknown", False),
+        ('CreateContainerConfigError: secret "db" not found', False),
+        ("ErrImagePull: no match for platform in manifest: not found", True),
+        ("ErrImagePull: 403 Forbidden", True),
+        ('CreateContainerError: runtime "nvidia" not found', True),
+    ],
+)
+def test_an_object_that_exists_for_no_node_does_not_count(problem: str, expected: bool) -> None:
+    assert is_evidence(member(0, "new", phase="Pending", problem=problem)) is expected
+
+
 @pytest.mark.parametrize(("version", "expected"), [("1", True), ("2", False)])
 def test_a_version_that_is_ready_nowhere_and_fails_on_an_old_node_does_not_count(
     version: str, expected: bool

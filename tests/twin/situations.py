@@ -1,0 +1,37 @@
+"""Helpers for tests that write one cluster by hand."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+
+from tests.twin import catalogue
+from tests.twin.apps import LARGE
+from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
+from tests.twin.measures import measure
+from tests.twin.playing import play
+from tests.twin.timeline import Timeline
+from tests.twin.verdict import breaches
+
+NEVER = 1000 * DAY
+
+
+def app(situation: Callable[..., None], after: timedelta = 14 * HOUR, **values: object) -> Arrival:
+    return Arrival(situation.__name__.replace("_", "-"), partial(situation, **values), after)
+
+
+def singles(count: int, cpu: str = LARGE) -> list[Arrival]:
+    situation = partial(catalogue.single, cpu=cpu)
+    return [Arrival(f"{cpu}-{n}", situation, 15 * HOUR + 5 * n * MINUTE) for n in range(count)]
+
+
+def judged(cluster: Cluster) -> Timeline:
+    """Return the run with noderotation, which has kept the rules of the twin test."""
+    ours = play(cluster)
+    assert breaches(ours, play(cluster, alone=True)) == []
+    return ours
+
+
+def counts(run: Timeline, *names: str) -> tuple[int, ...]:
+    return tuple(map(measure(run).__getitem__, names))
