@@ -42,8 +42,8 @@ DISTURBANCES = {
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
-    # With two disturbances, these three beginnings take nine tenths of the time.
-    DISTURBANCES |= {"idle": 1, "failed": 1, "running": 1}
+    # The beginnings with two disturbances take nine tenths of the time.
+    DISTURBANCES = {name: min(count, 1) for name, count in DISTURBANCES.items()}
     # These differ little from "the last chance", "a degraded workload" and "a lane awaits recovery".
     DISTURBANCES |= {"a lasting blocker": 0, "a blocker that may end": 0}
     DISTURBANCES |= {"a workload is broken": 0, "a workload is slow": 0}

@@ -29,7 +29,9 @@ def singles(count: int, cpu: str = LARGE) -> list[Arrival]:
 def judged(cluster: Cluster) -> Timeline:
     """Return the run with noderotation, which has kept the rules of the twin test."""
     ours = play(cluster)
-    assert breaches(ours, play(cluster, alone=True)) == []
+    # The rules read the other run only to judge a forced Pod.
+    alone = play(cluster, alone=True) if any(stop.forced for stop in ours.stops) else ours
+    assert breaches(ours, alone) == []
     return ours
 
 
