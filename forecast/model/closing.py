@@ -1,17 +1,19 @@
 """Predict when nodes are closed to new Pods for ``spec.jobs``, and how long rotations wait for their Jobs.
 
 The forecast cannot know how long a Job runs. It assumes that a node that runs Jobs now keeps getting new
-ones, as do its successors, and that the last Job finishes ``closeBefore`` after the node was closed.
+ones, as do its successors, and that the last Job finishes ``closeBefore`` after the node was closed. A Pod
+that runs now and is expected to end later than that is awaited until its own end.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from heapq import heapreplace
 
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import Attempt, SimulatedNode
 from hooks.rotation.checks.closing import can_add_nodes
 from hooks.rotation.checks.hazards import find_hazards
@@ -42,10 +44,19 @@ def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reaso
     return waits
 
 
-def without_awaited_pods(fleet: Fleet, policy: Policy, nodes: Iterable[str]) -> Fleet:
-    """Return the cluster as it will be when the Jobs on the named Nodes have finished."""
-    jobs = policy.jobs or Jobs()
-    rest = {n: tuple(pod for pod in fleet.pods_on(n) if not is_awaited(jobs, pod)) for n in nodes}
+def without_short_jobs(
+    fleet: Fleet, obs: Observation, policy: Policy, nodes: Iterable[str], job_time: timedelta | None
+) -> Fleet:
+    """Return the cluster without the named Nodes' awaited Pods that end within ``closeBefore`` of closing."""
+    jobs, rest = policy.jobs or Jobs(), {}
+    closed = {node.name: closed_since(node) for node in obs.nodes}
+    for name in nodes:
+        end = add_clamped(closed.get(name) or obs.now, jobs.close_before)
+        rest[name] = tuple(
+            pod
+            for pod in fleet.pods_on(name)
+            if not is_awaited(jobs, pod) or expected_end(fleet, pod, obs.now, job_time) > end
+        )
     return replace(fleet, pods={**fleet.pods, **rest}) if rest else fleet
 
 

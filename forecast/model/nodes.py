@@ -10,7 +10,7 @@ from typing import Final
 
 from forecast.model import causes
 from forecast.model.active_rotations import active_rotations_of
-from forecast.model.closing import job_waits, without_awaited_pods
+from forecast.model.closing import job_waits, without_short_jobs
 from forecast.model.cluster import without_rotations
 from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
@@ -71,7 +71,7 @@ def existing_nodes_of(
     policy = resolve_governance(obs.policies, obs.pool.labels).policy or DEFAULT_POLICY
     situation = Situation(replace(obs, pool=without_rotations(obs.pool)), policy)
     waits = job_waits(snapshot, obs, policy)
-    snapshot = without_awaited_pods(snapshot, policy, waits)
+    snapshot = without_short_jobs(snapshot, obs, policy, waits, job_time)
     reservations, surging = Reservations(situation, snapshot), not policy.recreate
     nodes, moving = [], _workloads_in_motion(snapshot)
     for claim in obs.claims:

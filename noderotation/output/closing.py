@@ -41,7 +41,7 @@ def plan_lines(pool: PoolPlan, plan: Plan) -> Iterator[str]:
     yield (
         f"The plan closes {counted(count, 'node')} to new Pods, for"
         f" {closed_hours(pool.lives, plan):,.1f} hours in total. It assumes that nodes that run Jobs"
-        " now keep getting new Jobs, and that the last Job finishes"
+        " now keep getting new Jobs, and that the last new Job finishes"
         f" {format_human_duration(pool.policy.jobs.close_before)} (jobs.closeBefore) after a node"
         " is closed."
     )

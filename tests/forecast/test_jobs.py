@@ -88,3 +88,26 @@ def test_the_status_shows_the_closings_that_the_plan_has(left: str, closing: str
         {"node": "a", "nodeClaim": "a", "at": planned_at}
     ]
     assert "Node a (NodeClaim a) will be closed to new Pods in " in run("status", *objects).stdout
+
+
+@pytest.mark.parametrize(("ran", "flags"), [("288h", ""), ("0s", "--job-time 1000d")])
+@pytest.mark.parametrize(("protection", "expired"), [("", {}), ("true", {"a": "JobProtected"})])
+def test_closing_does_not_shorten_a_running_job(
+    ran: str, flags: str, protection: str, expired: dict[str, str]
+) -> None:
+    job = job_pod("a", protection, ran=ran)
+    plan = planned(policy(NIGHT, jobs=JOBS), pool(), A, job, flags=flags)
+    assert missed(plan) == expired
+    assert "JobInterrupted" in [each["code"] for each in plan["findings"]]
+
+
+def test_a_job_on_a_closed_node_can_outlast_close_before() -> None:
+    objects = policy(NIGHT, jobs={"closeBefore": "4h"}), pool(), closed("2h"), job_pod("a", "")
+    assert starts(planned(*objects, flags="--job-time 3h")) == "a 2 03:00"
+
+
+def test_closing_is_not_advised_for_a_job_that_outlasts_its_node() -> None:
+    expire = policy(NIGHT, safety={"onLastChance": "Expire"})
+    text = run("plan --for 3d", expire, pool(), A, job_pod("a", "", ran="288h")).stdout
+    assert "1 node will expire" in text
+    assert "set jobs.closeBefore to" not in text

@@ -118,7 +118,7 @@ def test_a_waiting_drain_still_reserves_the_workload_of_its_blocked_pod() -> Non
     ("spec", "start", "killed"),
     [
         ({}, "03:30", False),
-        ({"jobs": {}}, "02:00", False),
+        ({"jobs": {}}, "03:30", False),
         ({"jobs": {"enabled": False}}, "02:00", True),
     ],
 )
