@@ -94,6 +94,10 @@ _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
     }
 )
 """A valid value for each field of a RotationPolicy that holds an object or a list of objects."""
+_OFF: Final[Mapping[str, str]] = MappingProxyType(
+    {"jobs": "{enabled: false}", "safety": "{workloadChecks: Warn}"}
+)
+"""The value that turns a section off, for each section that is on by default."""
 
 
 def validation_findings(
@@ -157,7 +161,7 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
     template = _MESSAGE_TEMPLATES.get(detail["type"])
     message = detail["msg"] if template is None else template.format(**context)
     if detail["type"] in {"model_type", "dict_type", "list_type"} and name in _EXAMPLES:
-        hint = "remove the field" if value is False else _example_hint(name)
+        hint = _off_hint(name) if value is False else _example_hint(name)
         return invalid_value_message(message, value, hint)
     if detail["type"] == "missing" and parents[-1:] == ["imagePullSecrets"]:
         message += suggestions.as_sentence(_example_hint(parents[-1]))
@@ -171,6 +175,10 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
         return _invalid_label_message(message, value)
     suggest = _SUGGESTERS.get(detail["type"])
     return message if suggest is None else invalid_value_message(message, value, suggest(value))
+
+
+def _off_hint(field: str) -> str:
+    return f"write `{field}: {_OFF[field]}`" if field in _OFF else "remove the field"
 
 
 def _example_hint(field: str) -> str:
