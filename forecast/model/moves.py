@@ -151,9 +151,27 @@ def outages_of(
 ) -> Iterator[Outage]:
     """Yield the periods in which the moves leave the workload without a Ready Pod."""
     ready = sum(replica.pod.ready for replica in replicas)
-    gaps = [m for m in moves if m.replica.pod.ready and m.left and m.left != m.back]
-    if workload.finite or not ready or len(gaps) < ready:
+    if workload.finite or not ready or len(moves) < ready:
         return
+    current: Outage | None = None
+    for at, away, move in _pods_away(moves):
+        if current is None and away == ready:
+            current = Outage(workload, ready, at, None, move.drain.life)
+        elif current is not None and away < ready:
+            yield current._replace(end=at)
+            current = None
+    if current is not None:
+        yield current
+
+
+def most_pods_away(moves: Sequence[PodMove]) -> int:
+    """Return the largest number of Ready Pods that the moves take from a workload at once."""
+    return max((away for _, away, _ in _pods_away(moves)), default=0)
+
+
+def _pods_away(moves: Sequence[PodMove]) -> Iterator[tuple[datetime, int, PodMove]]:
+    """Yield each time at which a Ready Pod leaves or returns, the number of missing Pods, and the move."""
+    gaps = [m for m in moves if m.replica.pod.ready and m.left and m.left != m.back]
     edges = sorted(
         (at, step, n)
         for n, move in enumerate(gaps)
@@ -162,16 +180,9 @@ def outages_of(
     )
     # The gaps of one Pod can overlap, if its new node is drained before the Pod is Ready there.
     away: dict[str, int] = {}
-    current: Outage | None = None
     for at, step, n in edges:
         pod = gaps[n].replica.pod.name
         away[pod] = away.get(pod, 0) + step
         if not away[pod]:
             del away[pod]
-        if current is None and len(away) == ready:
-            current = Outage(workload, ready, at, None, gaps[n].drain.life)
-        elif current is not None and len(away) < ready:
-            yield current._replace(end=at)
-            current = None
-    if current is not None:
-        yield current
+        yield at, len(away), gaps[n]

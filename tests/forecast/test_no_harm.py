@@ -168,3 +168,12 @@ def test_a_halted_pool_rotates_only_its_trial() -> None:
     assert status(*world)["halt"]["trial"] == "new"
     for command in ("plan --for 3d", "status"):
         assert "as a trial" in " ".join(run(command, *world).stdout.split())
+
+
+@pytest.mark.parametrize("degraded", [False, True])
+def test_the_answer_says_when_a_statefulset_loses_its_majority(*, degraded: bool) -> None:
+    *others, last = (owned(pod("zk", name), "StatefulSet", "zk") for name in "abc")
+    world = (policy(NIGHT), pool(), A, *others, unready(last) if degraded else last)
+    text = " ".join(run("plan --for 3d --workload shop/zk", *world).stdout.split())
+    lost = "drops to 1 of 3 Ready Pods in the next 3d, and is then down if it needs a quorum."
+    assert text.startswith(f"StatefulSet shop/zk {lost if degraded else 'stays available'}")

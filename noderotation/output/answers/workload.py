@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from forecast.model.comparison import Side, downtime_of
-from forecast.model.moves import POD_START, PodMove
+from forecast.model.moves import POD_START, PodMove, most_pods_away
 from forecast.model.pod_risks import JOB_INTERRUPTED, is_let_finish
 from forecast.model.replicas import Replica
 from forecast.report import Report
@@ -104,9 +104,18 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
     by_day = sum(report.comparison.hours.include(move.left) for move in moved if move.left)
     count = f" There {'is' if len(moved) == 1 else 'are'} {counted(len(moved), 'Pod move')}"
     count += f", {by_day} in working hours." if moved else "."
-    if not any(replica.pod.ready for replica in report.comparison.replicas[workload]):
+    replicas = report.comparison.replicas[workload]
+    ready = sum(replica.pod.ready for replica in replicas)
+    if not ready:
         return f"has no Ready Pod now.{count}"
     if not outages:
+        fewest = ready - most_pods_away(moves)
+        is_stateful = workload.kind not in {"Deployment", "ReplicaSet"}
+        if is_stateful and fewest < ready and 2 * fewest <= len(replicas):
+            return (
+                f"drops to {fewest} of {len(replicas)} Ready Pods {scope}, and is then down if it needs"
+                f" a quorum.{count}"
+            )
         return f"stays available {scope}.{count}"
     first = parts.when(report, outages[0].start, outages[0].pool)
     if outages[0].end is None:
