@@ -109,9 +109,9 @@ def advice(code: str) -> str:
     )
 
 
-def advice_for(cause: Cause) -> str:
+def advice_for(cause: Cause, pool: str) -> str:
     """Return the change that helped a late node in a simulation, or else the general advice for its cause."""
-    return cause.advice or advice(cause.code)
+    return cause.advice or advice(cause.code).replace("POOL", pool)
 
 
 def with_period(text: str) -> str:

@@ -123,19 +123,19 @@ def _reason_fields(life: SimulatedNode) -> JsonObject:
     if cause is None:
         code = life.trigger if life.due else "NotDue"
         return {"reason": code, "message": words.reason(life), "advice": None}
-    return _cause_fields(cause)
+    return _cause_fields(cause, life.claim.pool)
 
 
-def _cause_fields(cause: Cause) -> JsonObject:
+def _cause_fields(cause: Cause, pool: str) -> JsonObject:
     return {
         "reason": cause.code,
         "message": causes.describe_cause(cause),
-        "advice": causes.advice_for(cause),
+        "advice": causes.advice_for(cause, pool),
     }
 
 
 def _later_fields(life: SimulatedNode) -> JsonObject | None:
-    return None if life.later_cause is None else _cause_fields(life.later_cause)
+    return None if life.later_cause is None else _cause_fields(life.later_cause, life.claim.pool)
 
 
 def _findings(report: Report) -> Iterator[JsonObject]:

@@ -87,7 +87,7 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.Meaning(causes.meaning(code)))
-            group = Trouble(code, *key, causes.advice_for(life.cause))
+            group = Trouble(code, *key, causes.advice_for(life.cause, life.claim.pool))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():
         group.tried = [

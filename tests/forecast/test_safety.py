@@ -416,3 +416,9 @@ def test_recreate_continues_once_a_newer_node_has_registered(since: str, rotatio
     newer["items"][0]["status"]["conditions"].append({"type": "Registered", "status": "True"})
     static = pool(replicas=2) | {"status": {"conditions": [condition]}}
     assert starts(planned(policy(strategy="Recreate"), static, A, newer)) == rotations
+
+
+@pytest.mark.parametrize("output", ["text", "json"])
+def test_the_advice_for_a_halt_names_the_pool(output: str) -> None:
+    text = run(f"plan --for 3d --output {output}", policy(), HALTED, A).stdout
+    assert "Fix the cause of the failure, or run `noderotation resume api`." in text

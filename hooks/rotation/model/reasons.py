@@ -89,7 +89,7 @@ class Reason(StrEnum):
         "Halted", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.STATUS_ONLY,
         warns=True, intended=False, timed=False, harm=None, event=None,
         meaning="the NodePool was halted after a rotation left workloads or the new node unhealthy",
-        advice="Fix the node image or the NodePool's template, or run `noderotation resume POOL`.",
+        advice="Fix the cause of the failure, or run `noderotation resume POOL`.",
         title="Rotations are halted, because a rotation left workloads or a node unhealthy",
     )
     FROZEN = Traits(

@@ -69,14 +69,17 @@ def explain_halt(failures: Failures) -> str:
         if failures.deadline is None
         else f" The next node expires at {format_timestamp(failures.deadline)}."
     )
-    fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
-    end = (
-        "The halt ends when a new node stays Ready"
-        if failures.node_failed
-        else "noderotation then replaces the failed node, and the halt ends when the workloads run again"
-    )
     return (
         f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
-        f"expired nodes and adds nodes. {fix} the node class or the NodePool's spec.template. "
-        f"{end}. To end the halt now, run"
+        f"expired nodes and adds nodes. {_advice(failures)}. To end the halt now, run"
     )
+
+
+def _advice(failures: Failures) -> str:
+    end = "a new node stays Ready" if failures.node_failed else "the workloads run again"
+    if not failures.move.changes_revision:
+        failed = "the new Node" if failures.node_failed else "the unready Pods"
+        return f"Check the Events of {failed}, and fix the cause. The halt ends when {end}"
+    fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
+    then = "The" if failures.node_failed else "noderotation then replaces the failed node, and the"
+    return f"{fix} the node class or the NodePool's spec.template. {then} halt ends when {end}"
