@@ -64,8 +64,8 @@ def command(
     The column NEXT shows when rotations can start again, for example when a maintenance window opens.
 
     The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
-    when the last of these nodes will have been rotated. NEXT and DONE are "unknown" while the NodePool is
-    blocked and the block has no known end.
+    when the last of these nodes will have been rotated. DONE leaves out nodes that will expire first. NEXT
+    and DONE are "unknown" while the NodePool is blocked and the block has no known end.
     """
     name, files = split_arguments(() if pool is None else (pool, *paths))
     source = replace(source, files=(*source.files, *files))

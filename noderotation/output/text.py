@@ -33,7 +33,7 @@ _UNKNOWN: Final = "unknown"
 _STATUS_LEGEND: Final = (
     "NEXT is the time until the NodePool's wait ends, such as for the next window.",
     "LEFT is the number of nodes that wait for rotation or are being rotated.",
-    "DONE is the estimated time by which all nodes in LEFT will be rotated.",
+    "DONE estimates when those nodes will be rotated, except any that expire first.",
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10

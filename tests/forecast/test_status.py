@@ -78,7 +78,7 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "",
         "NEXT is the time until the NodePool's wait ends, such as for the next window.",
         "LEFT is the number of nodes that wait for rotation or are being rotated.",
-        "DONE is the estimated time by which all nodes in LEFT will be rotated.",
+        "DONE estimates when those nodes will be rotated, except any that expire first.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))
