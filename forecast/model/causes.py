@@ -151,7 +151,11 @@ def cause_of_unforced_hazards(hazards: Sequence[Hazard], safety: Safety) -> Caus
     cause = cause_of_hazards(hazards)
     doubt = max(each.outlook for each in hazards).doubt
     if doubt and safety.on_last_chance is OnLastChance.AUTO and hazards[0].reason.traits.forcible:
-        return Cause(cause.code, f"{cause.detail}. The drain is not forced, because {doubt}")
+        return Cause(
+            cause.code,
+            f"{cause.detail}. The drain is not forced, because {doubt}. To force such drains in a"
+            " maintenance window, set `safety.onLastChance: Rotate`",
+        )
     return cause
 
 

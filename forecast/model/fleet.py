@@ -144,7 +144,8 @@ class Fleet:
         if self.scalers is None:
             raise ReadError(
                 "the input has no HorizontalPodAutoscalers; add hpa to your dump, or read the cluster with"
-                " permission to list them"
+                " permission to list them; if the cluster has none, the drain can be forced on the node's"
+                " last chance"
             )
         return tuple(each for each in self.scalers if each.namespace == namespace)
 

@@ -51,9 +51,9 @@ EXPLANATIONS: Final = MappingProxyType(
         JOB_INTERRUPTED: (
             Meaning("a Job's Pod is killed if it is still running when its node is drained"),
             (
-                "Let noderotation rotate the node, because by default a rotation waits for Jobs until the"
-                " node's last chance. If the node expires first, only a longer terminationGracePeriod gives"
-                " a Pod with do-not-disrupt more time."
+                "Make sure that the Pod finishes by then, or that it can be restarted. By default, a"
+                " rotation waits for Jobs until the node's last chance. A Pod with do-not-disrupt can run"
+                " until its node has expired and terminationGracePeriod has passed."
             ),
         ),
         PDB_EXHAUSTED: (

@@ -78,6 +78,20 @@ def test_a_blocker_that_may_end_is_not_forced(objects: list[Object], doubt: str)
     assert doubt in plan["missed"][0]["message"]
     assert doubt in skipped["message"]
     assert ("add hpa" in skipped["message"]) == (objects is SINGLE)
+    assert ("if the cluster has none" in skipped["message"]) == (objects is SINGLE)
+    for each in (plan["missed"][0], skipped):
+        assert "`safety.onLastChance: Rotate`" in each["message"]
+
+
+@pytest.mark.parametrize(
+    ("blocker", "advice"),
+    [
+        (job_pod("a", "", ran="288h"), "Make sure that the Pod finishes by then"),
+        (pod("web", "a", {"karpenter.sh/do-not-disrupt": "9000h"}), "or let the protection end"),
+    ],
+)
+def test_the_advice_asks_for_something_that_is_not_yet_so(blocker: Object, advice: str) -> None:
+    assert advice in run("plan --for 3d", policy(NIGHT), pool(), A, blocker).stdout
 
 
 @pytest.mark.parametrize("command", ["status", "status api"])

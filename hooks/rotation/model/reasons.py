@@ -223,8 +223,8 @@ class Reason(StrEnum):
         warns=True, intended=True, timed=False, harm=Harm.REFUSED,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a Pod's do-not-disrupt annotation lasts longer than the drain can wait",
-        advice=f"Remove the annotation {names.DO_NOT_DISRUPT} from the Pod, or set the annotation to a"
-            " duration.",
+        advice=f"Remove the annotation {names.DO_NOT_DISRUPT} from the Pod, or let the protection end"
+            " before the node's last maintenance window.",
         event_advice="Remove the annotation when the Pod may be evicted",
     )
     WORKLOAD_DEGRADED = Traits(
