@@ -274,8 +274,8 @@ spec:
                   description: >-
                     Specifies whether the replacement node is provisioned before or after the old node is
                     deleted. Surge waits until the replacement is ready, and then deletes the old node.
-                    Recreate deletes the old node first, one node at a time, and is meant for NodePools that
-                    cannot have an extra node. The default is Surge.
+                    Recreate deletes the old node first, and is meant for NodePools that cannot have an extra
+                    node. The default is Surge.
                   type: string
                   enum: [Surge, Recreate]
                 surge:
@@ -297,7 +297,8 @@ spec:
                       description: >-
                         The maximum number of nodes of one NodePool that are rotated at once. Nodes that run
                         Pods of the same workload are never rotated together. The Recreate strategy ignores
-                        this field and rotates one node at a time. The default is 1.
+                        this field and rotates one node at a time. Under both strategies, a drain that only
+                        waits for blocked Pods does not delay unrelated nodes. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 50
@@ -437,7 +438,9 @@ spec:
                   properties:
                     enabled:
                       description: >-
-                        Set this to false to drain nodes without waiting for their Jobs. The default is true.
+                        Set this to false to drain nodes without waiting for their Jobs. A Job that
+                        do-not-disrupt or a PodDisruptionBudget protects still blocks its node. The default
+                        is true.
                       type: boolean
                     closeBefore:
                       description: >-
@@ -463,7 +466,8 @@ spec:
                       description: >-
                         Selects further Pods that must finish before their node is rotated, such as CI
                         runners or Spark executors. The selector applies in all namespaces, and never selects
-                        the Pod of a DaemonSet. By default noderotation waits only for the Pods of Jobs.
+                        the Pod of a DaemonSet. By default noderotation waits for Pods whose restartPolicy
+                        is Never or OnFailure.
                       type: object
                       properties:
                         matchLabels:
@@ -525,9 +529,8 @@ spec:
                     workloadChecks:
                       description: >-
                         How noderotation reacts to unhealthy workloads. With Enforce (the default), it skips
-                        nodes that are not safe to drain, and stops rotating a NodePool whose evicted
-                        workloads do not become Ready again. With Warn, it emits Warning Events and keeps
-                        rotating.
+                        nodes that are not safe to drain, and stops rotating a NodePool on evidence that its
+                        new nodes are faulty. With Warn, it emits Warning Events and keeps rotating.
                       type: string
                       enum: [Enforce, Warn]
                     onLastChance:
@@ -535,8 +538,9 @@ spec:
                         What noderotation does if a node is about to expire but is not safe to drain, for
                         example because of a PodDisruptionBudget. Auto (the default) rotates the node in its
                         last maintenance window only if Karpenter would have to force the same drain, because
-                        the blocker is not expected to end before the node expires. Rotate always
-                        rotates the node. Expire leaves the node for Karpenter to delete when it expires.
+                        the blocker is not expected to end before the node expires. Rotate also overrides
+                        blockers that may end. Neither drains a protected Job, or starts a drain that could
+                        never finish. Expire leaves the node for Karpenter to delete when it expires.
                       type: string
                       enum: [Auto, Rotate, Expire]
                     recoveryTimeout:
@@ -566,8 +570,9 @@ spec:
                           message: canarySoak must be 0s or longer
                     failureThreshold:
                       description: >-
-                        noderotation stops rotating a NodePool after this many rotations in a row leave
-                        evicted workloads or the new node unhealthy. The default is 1.
+                        noderotation stops rotating a NodePool after this many failed rotations without a
+                        success. A rotation fails if a node with an untested image or template turns NotReady
+                        or breaks a Pod, or if rotations break two unrelated workloads. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100
