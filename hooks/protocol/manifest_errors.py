@@ -64,6 +64,7 @@ _SUGGESTERS: Final[Mapping[str, Callable[[Any], str]]] = MappingProxyType(
         "name": suggestions.no_hint,
         "clock": suggestions.time_of_day_hint,
         "duration": suggestions.duration_hint,
+        "duration_or_zero": suggestions.duration_or_zero_hint,
         "age": suggestions.age_threshold_hint,
         "zone": suggestions.time_zone_hint,
         "instant": suggestions.timestamp_hint,

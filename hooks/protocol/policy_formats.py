@@ -132,7 +132,7 @@ PositiveDuration = Annotated[
 
 NonNegativeDuration = Annotated[
     str,
-    _pattern_validator(DURATION, 64, "duration", _DURATION_MESSAGE),
+    _pattern_validator(DURATION, 64, "duration_or_zero", _DURATION_MESSAGE),
     AfterValidator(_duration_validator(ZERO, "must be 0s or longer")),
     _string_schema(DURATION, 64),
 ]

@@ -163,6 +163,11 @@ def duration_hint(value: object) -> str:
     )
 
 
+def duration_or_zero_hint(value: object) -> str:
+    """Suggest a correction for a duration that may be zero."""
+    return "write 0s" if _normalize(value) == "0" else duration_hint(value)
+
+
 def duration_or_keyword_hint(value: object, word: str) -> str:
     """Suggest a correction for a field that accepts a duration or the keyword ``word``, such as ``Never``.
 

@@ -22,6 +22,8 @@ from tests.forecast.dumps import dump, policy, pool, run
         ({"jobs": True}, "but is true. For example, write `jobs: {}`."),
         ({"jobs": False}, "but is false. Write `jobs: {enabled: false}`."),
         ({"safety": False}, "but is false. Write `safety: {workloadChecks: Warn}`."),
+        ({"jobs": {"closeBefore": 0}}, "but is 0. Write 0s."),
+        ({"jobs": {"closeBefore": "2d"}}, "Write 48h."),
         ({"prePull": False}, "but is false. Remove the field."),
         ({"prePull": True}, "write `prePull: {enabled: true}`."),
         ({"jobs": {"podSelector": {"app": "etl"}}}, "write `matchLabels: {app: 'etl'}`."),
