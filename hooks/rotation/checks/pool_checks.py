@@ -75,8 +75,8 @@ def not_halted(situation: PoolSituation) -> StartBlocker | None:
     if failures is None or (failures.trial and situation.rotated_claim == failures.trial):
         return None
     why = (
-        "workloads or the new node were unhealthy after an earlier rotation (to continue, fix the node"
-        f" image or the NodePool's spec.template, or run `noderotation resume {pool}`)"
+        "workloads or the new node were unhealthy after an earlier rotation (to continue, fix the cause,"
+        f" or run `noderotation resume {pool}`)"
     )
     detail = describe_halt(pool, failures)
     return StartBlocker(Reason.HALTED, detail=detail, held_by=HeldBy("halted", why))
