@@ -110,7 +110,7 @@ def advice(code: str) -> str:
 
 
 def advice_for(cause: Cause, pool: str) -> str:
-    """Return the change that helped a late node in a simulation, or else the general advice for its cause."""
+    """Return the cause's own advice, or else the general advice for its code."""
     return cause.advice or advice(cause.code).replace("POOL", pool)
 
 
@@ -153,8 +153,9 @@ def cause_of_unforced_hazards(hazards: Sequence[Hazard], safety: Safety) -> Caus
     if doubt and safety.on_last_chance is OnLastChance.AUTO and hazards[0].reason.traits.forcible:
         return Cause(
             cause.code,
-            f"{cause.detail}. The drain is not forced, because {doubt}. To force such drains in a"
-            " maintenance window, set `safety.onLastChance: Rotate`",
+            f"{cause.detail}. The drain is not forced, because {doubt}",
+            f"{advice(cause.code)} To force such drains in a maintenance window, set"
+            " `safety.onLastChance: Rotate`.",
         )
     return cause
 

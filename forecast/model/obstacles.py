@@ -150,4 +150,5 @@ def _hazard_obstacle(
         )
     meaning = Meaning(causes.meaning(cause.code), outlook)
     pods = [hazard.pod for hazard in hazards]
-    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code), pods)
+    advice = causes.advice_for(cause, node.claim.pool)
+    return Obstacle(node, cause.code, meaning, cause.detail, advice, pods)

@@ -74,7 +74,7 @@ class Cause:
     code: str
     detail: str = ""
     advice: str = ""
-    """The change that helped in a simulation, or "" if the general advice for ``code`` applies."""
+    """Advice for this case, such as a tested change, or "" if the general advice for ``code`` applies."""
 
 
 @value_class

@@ -79,8 +79,7 @@ def test_a_blocker_that_may_end_is_not_forced(objects: list[Object], doubt: str)
     assert doubt in skipped["message"]
     assert ("add hpa" in skipped["message"]) == (objects is SINGLE)
     assert ("if the cluster has none" in skipped["message"]) == (objects is SINGLE)
-    for each in (plan["missed"][0], skipped):
-        assert "`safety.onLastChance: Rotate`" in each["message"]
+    assert "`safety.onLastChance: Rotate`" in plan["missed"][0]["advice"]
 
 
 @pytest.mark.parametrize(

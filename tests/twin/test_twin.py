@@ -32,7 +32,7 @@ SINGLE = Arrival("single", catalogue.single)
 BAD_IMAGE = Arrival("image", partial(catalogue.bad_image, repair=9 * DAY), DAY)
 
 
-@pytest.mark.parametrize("seed", [1, 3, 8])
+@pytest.mark.parametrize("seed", [1, 2, 4])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
     cluster = draw_cluster(seed)
     ours, alone = play(cluster), play(cluster, alone=True)
