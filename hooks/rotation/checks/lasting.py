@@ -109,7 +109,9 @@ def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     births = (at for at in (budget.created, *(p.created for p in pods)) if isinstance(at, datetime))
     if isinstance(changed, datetime) and changed - min(births, default=changed) > _INSTALLATION:
         doubt = "the workload's Pods could be evicted until recently"
-        return Outlook(add_clamped(changed, _WEEKEND), doubt)
+        # Nothing shows whether a custom controller has scaled down, or has lost a Pod.
+        is_complete = all(pod.has_builtin_controller for pod in pods)
+        return Outlook(add_clamped(changed, _WEEKEND if is_complete else LASTING_AGE), doubt)
     return LASTING
 
 

@@ -143,6 +143,11 @@ def test_pdbs_that_never_open_do_not_hide_a_degraded_workload(count: int) -> Non
     assert allowed(pod("db-0"), down, wanted=2, pdbs=pdbs) == NOW + 6 * DAY
 
 
+def test_a_pdb_that_has_closed_over_a_custom_controller_may_be_waiting_for_a_lost_pod() -> None:
+    member = pod("db-0", controller_kind="Cluster")
+    assert allowed(member, pdbs=[replace(STRICT, changed=NOW - 4 * DAY)]) == NOW + 3 * DAY
+
+
 def test_a_pdb_that_names_one_member_is_not_expected_to_fail_over() -> None:
     identity = {"statefulset.kubernetes.io/pod-name": "db-0"}
     pdb = replace(STRICT, selector=Selector(tuple(identity.items())))
