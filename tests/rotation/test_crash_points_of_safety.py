@@ -16,7 +16,7 @@ from hooks import names
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.decision import Step
 from tests.rotation.test_crash_points import EVERY
-from tests.support.arrivals import LINES, differences, ending, recorded, strike
+from tests.support.arrivals import differences, ending, lines_of, recorded, strike
 from tests.support.live import NODE
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed
@@ -85,7 +85,9 @@ def test_an_undisturbed_journey_reports_its_course_and_leaves_nothing(journey: J
     reasons = [str(event["reason"]) for event in run.cluster.events.values()]
     assert tuple(reason for reason in reasons if reason in OUTCOMES) == SAFETY_JOURNEYS[journey]
     assert run.forestalled == ()
-    assert ending(run)["lines"] == {line: Counter(reasons)[each] for line, each in LINES.items()}
+    assert ending(run)["lines"] == {
+        line: Counter(reasons)[each] for line, each in lines_of(run).items()
+    }
     # Only the warning about a drift loop lasts.
     assert safety_state(run) <= {"drift-probe looping"}
     nodes = run.cluster.objects[NODE]

@@ -41,11 +41,18 @@ DURATIONS: Final = tuple(
 )
 ONCE_AT_MOST: Final = (
     "candidate selected forceful-fallback",
+    "candidate selected recreate",
     "drain started",
     "surge node ready",
 )
 """The lines of a delete that no Event goes with: a process that dies after it says nothing."""
 OURS: Final = (names.PREFIX, names.DO_NOT_DISRUPT)
+
+
+def lines_of(run: Run) -> dict[str, str]:
+    """Return the entries of ``LINES`` that apply. Recreate emits ``RotationStarted`` without a surge."""
+    recreates = any(e["spec"].get("strategy") == "Recreate" for e in run.cluster.policies.values())
+    return {k: v for k, v in LINES.items() if not (recreates and v == names.ROTATION_STARTED)}
 
 
 def ending(run: Run) -> dict[str, Any]:
@@ -66,7 +73,9 @@ def ending(run: Run) -> dict[str, Any]:
         "events": Counter(
             f"{event['reason']} {event['regarding']['name']}" for event in cluster.events.values()
         ),
-        "lines": {line: _whole(run, run.told[line], reason) for line, reason in LINES.items()},
+        "lines": {
+            line: _whole(run, run.told[line], reason) for line, reason in lines_of(run).items()
+        },
         "counted": {
             series: _whole(run, run.numbers()[series], reason) for series, reason in SERIES.items()
         },

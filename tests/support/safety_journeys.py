@@ -300,6 +300,11 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         (*on(always, blocked("db")), *on(rotated("other"), blocked())),
     ): (WAITS, COMPLETED, COMPLETED),
     Journey(
+        "a blocked drain without a successor frees its lane",
+        lambda: long_drain(_with_second_node(_verified(scene.idle(), strategy="Recreate"))),
+        (*on(always, blocked("db")), *on(rotated("other"), blocked())),
+    ): (WAITS, COMPLETED, COMPLETED),
+    Journey(
         "the blocked drain of a canary halts",
         lambda: long_drain(one_canary()),
         (
