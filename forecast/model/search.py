@@ -75,7 +75,14 @@ class SimulatedSearch:
         situation, node = self.situation, self.cluster.simulated_nodes[claim.name]
         mode = mode_for(situation.policy, claim, situation.now)
         candidate = self._candidates[claim.name] = _Candidate(
-            situation, self.cluster, self.reservations, claim, mode, life=node, search=self
+            situation,
+            self.cluster,
+            self.reservations,
+            claim,
+            mode,
+            life=node,
+            predictor=self.hazards,
+            canaries=self.canaries,
         )
         candidate.workloads = node.load.workloads
         return candidate
@@ -146,7 +153,9 @@ class _Reservations(Reservations):
 @dataclass(kw_only=True)
 class _Candidate(Candidate):
     life: SimulatedNode
-    search: SimulatedSearch
+    # A reference to the search would be a cycle, and `plan` runs without the garbage collector.
+    predictor: HazardPredictor
+    canaries: CanaryPredictor
 
     @override
     def _size_class(self) -> str:
@@ -166,7 +175,7 @@ class _Candidate(Candidate):
 
     @override
     def hazards(self) -> list[Hazard]:
-        return self.search.hazards.at(self.life, self.situation.now)
+        return self.predictor.at(self.life, self.situation.now)
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
@@ -181,11 +190,11 @@ class _Candidate(Candidate):
 
     @override
     def _on_own_last_chance(self, hazards: Sequence[Hazard]) -> bool:
-        return self.search.hazards.is_last_chance(self.claim, hazards, self.situation.now)
+        return self.predictor.is_last_chance(self.claim, hazards, self.situation.now)
 
     @override
     def _plan_move(self) -> Move | None:
         now, moved = self.situation.now, self.life.load.moved
-        canary = self.search.canaries.is_canary(self.life, now)
+        canary = self.canaries.is_canary(self.life, now)
         surge = self.mode is Mode.SURGE
         return Move(self.claim.name, now, moved, surge=surge, canary=canary) if moved else None
