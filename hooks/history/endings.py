@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
+from hooks import names
 from hooks.history.model import Outcome
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.policy.schedule import deadline
@@ -19,19 +20,26 @@ Cause: TypeAlias = tuple[Outcome | None, str]
 
 UNUSED_SUCCESSOR: Final = "UnusedSuccessor"
 NODEPOOL_DELETED: Final = "NodePoolDeleted"
-_DISRUPTIONS: Final = {
-    "Drifted": Outcome.DRIFTED,
-    "Empty": Outcome.CONSOLIDATED,
-    "Underutilized": Outcome.CONSOLIDATED,
+_REPAIR: Final[Cause] = (Outcome.INTERRUPTED, "NodeRepair")
+_DISRUPTIONS: Final[dict[str, Cause]] = {
+    "Drifted": (Outcome.DRIFTED, "Drifted"),
+    "Empty": (Outcome.CONSOLIDATED, "Empty"),
+    "Underutilized": (Outcome.CONSOLIDATED, "Underutilized"),
+    names.REPAIR_DISRUPTION: _REPAIR,
 }
-_INTERRUPTIONS: Final = (
+_INTERRUPTION: Final = "TerminatingOnInterruption"
+"""The Event that the AWS provider emits after it has deleted a NodeClaim because of a notice."""
+_NOTICES: Final = (
     "SpotInterrupted",
+    "CapacityReservationInstanceInterrupted",
+    "InstanceUnhealthy",
     "InstanceStopping",
     "InstanceTerminating",
-    "InstanceUnhealthy",
-    "TerminatingOnInterruption",
 )
-"""The Events with which the AWS provider announces that it deletes a NodeClaim, most specific first."""
+"""The Events with which the AWS provider passes on a notice from EC2, most specific first.
+
+They do not show who deleted the NodeClaim. Every instance that shuts down causes ``InstanceTerminating``.
+"""
 
 
 def cause_of(claim: Claim) -> Cause:
@@ -41,25 +49,21 @@ def cause_of(claim: Claim) -> Cause:
         return Outcome.ROTATED, ""
     if since is not None and expiry is not None and since >= expiry.replace(microsecond=0):
         return Outcome.EXPIRED, ""
-    # Karpenter sets the condition before it launches a replacement, and removes it if it changes its mind.
-    if claim.disruption in _DISRUPTIONS:
-        return _DISRUPTIONS[claim.disruption], claim.disruption
-    if since is None:
-        return None, ""
-    # Node repair sets the termination time to the present before it deletes the NodeClaim. After any
-    # other deletion, that time is a whole terminationGracePeriod later.
-    forced = isinstance(claim.terminates_at, datetime) and claim.terminates_at <= since
+    # A forceful repair sets the termination time to the present before it deletes the NodeClaim, and
+    # before Karpenter 1.15 leaves no other trace. Otherwise that time is a terminationGracePeriod later.
+    forced = since and isinstance(claim.terminates_at, datetime) and claim.terminates_at <= since
     if forced and claim.termination_grace_period != timedelta(0):
-        return Outcome.INTERRUPTED, "NodeRepair"
-    return Outcome.DELETED, ""
+        return _REPAIR
+    # Karpenter sets the condition before it launches a replacement, and removes it if it changes its mind.
+    return _DISRUPTIONS.get(claim.disruption, (Outcome.DELETED if since else None, ""))
 
 
 def cause_in_events(events: Iterable[tuple[str, str]]) -> Cause:
     """Return the cause that Karpenter's Events about a NodeClaim give. Each Event is a reason and a note."""
     notes = dict(events)
-    for reason in _INTERRUPTIONS:
-        if reason in notes:
-            return Outcome.INTERRUPTED, reason
+    if _INTERRUPTION in notes:
+        return Outcome.INTERRUPTED, next((n for n in _NOTICES if n in notes), _INTERRUPTION)
     note = notes.get("DisruptionTerminating", "")
-    found = ((outcome, reason) for reason, outcome in _DISRUPTIONS.items() if reason in note)
-    return next(found, (None, ""))
+    found = (cause for reason, cause in _DISRUPTIONS.items() if reason in note)
+    # Karpenter deletes a node whose reboot has failed, without the Event of a disruption.
+    return next(found, _REPAIR if "RebootFailed" in notes else (None, ""))

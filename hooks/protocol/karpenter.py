@@ -65,6 +65,7 @@ from hooks.rotation.model.selectors import Requirement
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
 _DISRUPTION_REASON: Final = "DisruptionReason"
+_REBOOTING: Final = "Rebooting"
 _NODES: Final = "nodes"
 _IN: Final = "In"
 _AUTO_MODE_GROUP: Final = "eks.amazonaws.com"
@@ -141,7 +142,9 @@ def claim_from(shape: ClaimShape) -> Claim:
         elif kind == _DRIFTED:
             drifted = condition["status"] == CONDITION_TRUE
         elif kind == _DISRUPTION_REASON and condition["status"] == CONDITION_TRUE:
-            disruption = condition.get("reason") or ""
+            disruption = disruption or condition.get("reason") or ""
+        elif kind == _REBOOTING and condition["status"] == CONDITION_TRUE:
+            disruption = names.REPAIR_DISRUPTION
     deleted = meta.get("deletionTimestamp")
     annotations = meta.get("annotations") or {}
     # Once the hashes are taken out, most NodeClaims have no annotations left to parse.

@@ -32,7 +32,9 @@ from hooks.rotation.policy.governance import resolve_governance
 from hooks.values import value_class
 from noderotation.output.compact_yaml import yaml_line
 
-_KNOWN_WORD: Final = re.compile("nodes|reasons|schedule|duration|Underutilized|Empty|Drifted")
+_KNOWN_WORD: Final = re.compile(
+    "nodes|reasons|schedule|duration|Underutilized|Empty|Drifted|Unhealthy"
+)
 """The strings that are printed without quotes. YAML could take any other string for a number or a boolean."""
 
 

@@ -102,6 +102,7 @@ def test_advice_keeps_the_default_budget_and_is_no_finding() -> None:
         [],
         [{"nodes": "0", "reasons": ["Drifted"]}, {"nodes": "3", "yes": "no"}],
         [{"nodes": "0", "reasons": []}],
+        [{"nodes": "0", "reasons": ["Unhealthy"]}, {"nodes": "1", "reasons": ["Unheard"]}],
         [PAUSE | {"nodes": "1"}],
         [PAUSE | {"duration": "5h36m"}],
         [PAUSE | {"schedule": "0 2 * 1-6 sat"}],

@@ -102,6 +102,7 @@ def test_the_old_pod_waits_until_its_successor_is_available(marks: dict[str, str
     [
         ({"operator": "Exists"}, CORDONED, True),
         ({"operator": "Exists", "effect": "NoSchedule"}, tainted(names.DISRUPTED_TAINT), True),
+        ({"key": names.REBOOTING_TAINT}, tainted(names.REBOOTING_TAINT), True),
         ({"key": "node.kubernetes.io/unschedulable"}, CORDONED, True),
         ({"key": "node.kubernetes.io/unschedulable"}, CORDONED | tainted("other"), False),
         ({"operator": "Exists", "effect": "NoExecute"}, CORDONED, False),

@@ -66,6 +66,15 @@ def store(ledger: Ledger) -> NodeInventory:
             (Outcome.INTERRUPTED, "NodeRepair"),
         ),
         (replace(CLAIM, deleting_since=at(1), terminates_at=at(61)), (Outcome.DELETED, "")),
+        (
+            replace(CLAIM, disruption="Unhealthy", deleting_since=at(1), terminates_at=at(61)),
+            (Outcome.INTERRUPTED, "NodeRepair"),
+        ),
+        (
+            replace(CLAIM, disruption="Drifted", deleting_since=at(1), terminates_at=at(1)),
+            (Outcome.INTERRUPTED, "NodeRepair"),
+        ),
+        (replace(CLAIM, disruption="Unheard", deleting_since=at(1)), (Outcome.DELETED, "")),
     ],
 )
 def test_the_cause_is_read_from_the_nodeclaim(claim: Claim, cause: tuple[Outcome, str]) -> None:
@@ -77,9 +86,36 @@ def test_the_cause_is_read_from_karpenters_event() -> None:
     assert cause_in_events([event]) == (Outcome.CONSOLIDATED, "Underutilized")
 
 
-def test_a_disruption_that_is_called_off_is_forgotten() -> None:
+@pytest.mark.parametrize(
+    "notice",
+    [
+        "SpotInterrupted",
+        "CapacityReservationInstanceInterrupted",
+        "InstanceUnhealthy",
+        "InstanceStopping",
+        "InstanceTerminating",
+    ],
+)
+def test_a_notice_from_aws_counts_only_if_it_caused_the_deletion(notice: str) -> None:
+    events = [("InstanceTerminating", "Instance is terminating"), (notice, "")]
+    consolidation = ("DisruptionTerminating", "Disrupting NodeClaim: Empty/Delete")
+    interruption = ("TerminatingOnInterruption", "")
+    assert cause_in_events(events) == (None, "")
+    assert cause_in_events([*events, consolidation]) == (Outcome.CONSOLIDATED, "Empty")
+    assert cause_in_events([*events, interruption]) == (Outcome.INTERRUPTED, notice)
+
+
+@pytest.mark.parametrize(
+    "event", [("DisruptionTerminating", "Disrupting NodeClaim: Unhealthy"), ("RebootFailed", "")]
+)
+def test_a_repair_is_read_from_karpenters_event(event: tuple[str, str]) -> None:
+    assert cause_in_events([event]) == (Outcome.INTERRUPTED, "NodeRepair")
+
+
+@pytest.mark.parametrize("reason", ["Empty", "Unhealthy"])
+def test_a_disruption_that_is_called_off_is_forgotten(reason: str) -> None:
     ledger = Ledger("api", at(0))
-    ledger.observe(seen(0, replace(CLAIM, disruption="Empty")), ())
+    ledger.observe(seen(0, replace(CLAIM, disruption=reason)), ())
     ledger.observe(seen(1, CLAIM), ())
     assert store(ledger).nodes["uid-a"].cause is None
 

@@ -147,21 +147,30 @@ def test_consolidation_is_recorded_with_its_reason() -> None:
         assert stage.records()[0]["reason"] == "Empty"
 
 
-def test_an_interruption_is_recognized_by_its_event() -> None:
+@pytest.mark.parametrize(
+    ("reasons", "cause"),
+    [
+        (["SpotInterrupted", "TerminatingOnInterruption"], ("Interrupted", "SpotInterrupted")),
+        (["InstanceTerminating"], ("Deleted", None)),
+    ],
+)
+def test_an_interruption_is_recognized_by_its_event(
+    reasons: list[str], cause: tuple[str, str | None]
+) -> None:
     with governed() as (stage, driver):
         meta = driver.world.claim(driver.originals[0])["metadata"]
         event = {
             "apiVersion": "v1",
             "kind": "Event",
-            "metadata": {"name": "spot", "namespace": "default"},
             "involvedObject": {"kind": "NodeClaim", "name": meta["name"], "uid": meta["uid"]},
-            "reason": "SpotInterrupted",
         }
-        stage.api.apply_objects(event)
+        for reason in reasons:
+            metadata = {"name": reason.lower(), "namespace": "default"}
+            stage.api.apply_objects({**event, "metadata": metadata, "reason": reason})
         stage.api.delete("NodeClaim", meta["name"])
         stage.pause(90)
-        told = [(record["outcome"], record["reason"]) for record in stage.records()]
-        assert told == [("Interrupted", "SpotInterrupted")]
+        told = [(record["outcome"], record.get("reason")) for record in stage.records()]
+        assert told == [cause]
 
 
 @pytest.mark.parametrize("killed", [True, False], ids=["hook server", "Metacontroller"])

@@ -45,6 +45,11 @@ def is_being_removed(host: Node, claim: Claim | None) -> bool:
     return host.deleting or disrupted or (claim is not None and claim.deleting)
 
 
+def is_out_of_service(host: Node, claim: Claim | None) -> bool:
+    """Return whether the Node is being removed or repaired, and so cannot keep the Pods that it gets."""
+    return is_being_removed(host, claim) or host.is_under_repair(claim)
+
+
 def surge_ready(
     reader: Reader, pool: str, claim: Claim, successor: str | None = None
 ) -> Reason | None:
@@ -74,7 +79,7 @@ def _successor_node_refusal(
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
     owner = read_claim_of_node(reader, host, successor)
-    if owner is None or is_being_removed(host, owner):
+    if owner is None or is_out_of_service(host, owner):
         return Reason.HOST_LEAVING
     if host.unschedulable:
         return Reason.HOST_UNSCHEDULABLE

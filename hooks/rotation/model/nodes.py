@@ -81,7 +81,7 @@ class Claim:
     zone: str = field(default="", compare=False)
     capacity_type: str = field(default="", compare=False)
     disruption: str = ""
-    """The reason in Karpenter's ``DisruptionReason`` condition, such as ``Underutilized``."""
+    """The reason in Karpenter's ``DisruptionReason`` condition, or ``Unhealthy`` during a reboot."""
     terminates_at: ParsedTime = field(default=None, compare=False)
 
     @property
@@ -142,6 +142,12 @@ class Node:
         """Whether the Node has the taint, the label or the annotation with which noderotation closes it."""
         tainted = any(taint.key == names.CLOSED for taint in self.taints)
         return tainted or names.CLOSED in self.labels or self.closed_at is not None
+
+    def is_under_repair(self, claim: Claim | None) -> bool:
+        """Return whether Karpenter's node repair is replacing or rebooting the Node of ``claim``."""
+        # A reboot deletes nothing and sets no `disrupted` taint, and the Node stays Ready while it drains.
+        rebooting = any(taint.key == names.REBOOTING_TAINT for taint in self.taints)
+        return rebooting or (claim is not None and claim.disruption == names.REPAIR_DISRUPTION)
 
     @property
     def opted_out(self) -> bool:

@@ -447,8 +447,8 @@ class Reason(StrEnum):
     )
     HOST_LEAVING = stage(
         "HostLeaving", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
-        meaning="the replacement node is itself being removed, or the placeholder Pod has moved to a"
-            " different node",
+        meaning="the replacement node is itself being removed or repaired, or the placeholder Pod has"
+            " moved to a different node",
     )
     HOST_UNSCHEDULABLE = stage(
         "HostUnschedulable", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,

@@ -13,7 +13,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.drift import drifted_early
-from hooks.rotation.checks.guards import is_being_removed
+from hooks.rotation.checks.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
@@ -144,6 +144,6 @@ def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> boo
 
 def _has_been_ready(view: View, claim: Claim, span: timedelta) -> bool:
     node = view.reader.node(claim.node_name) if claim.node_name else None
-    if node is None or not node.ready or is_being_removed(node, claim):
+    if node is None or not node.ready or is_out_of_service(node, claim):
         return False
     return not isinstance(node.ready_since, datetime) or view.now - node.ready_since >= span
