@@ -321,6 +321,18 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
                           message: readyTimeout must be a duration greater than zero, such as 15m
+                    deregistrationDelay:
+                      description: >-
+                        How long load balancers get to deregister the old node before its drain begins. When
+                        the replacement node is ready, noderotation labels the old Node
+                        node.kubernetes.io/exclude-from-external-load-balancers, and waits this long. The
+                        wait does not count against readyTimeout. The default is 0s, which sets no label.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('0s')
+                          message: deregistrationDelay must be 0s or longer
                     cooldownAfter:
                       description: >-
                         How long noderotation waits after a successful rotation before it starts the next one.

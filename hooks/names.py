@@ -206,6 +206,12 @@ DO_NOT_DISRUPT_OWNED: Final = PREFIX + "do-not-disrupt-owned"
 """``"true"`` if noderotation, rather than a user, set karpenter.sh/do-not-disrupt on the Node."""
 CORDONED: Final = PREFIX + "cordoned"
 """``"true"`` if noderotation, rather than a user, cordoned the Node (set spec.unschedulable)."""
+EXCLUDE_FROM_LOAD_BALANCERS: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
+"""Kubernetes' label that makes load balancer controllers deregister a Node."""
+EXCLUDED_BY_US: Final = "noderotation"
+"""The value that noderotation gives that label. It never changes a label with another value."""
+DEREGISTERED_AT: Final = PREFIX + "deregistered-at"
+"""When the wait for ``surge.deregistrationDelay`` last began (RFC 3339). It stays until the attempt ends."""
 
 # --- The marks of a Node that is closed to new Pods. Written and removed together, by direct API calls. ---
 CLOSED: Final = PREFIX + "closed"
@@ -348,6 +354,8 @@ WORKLOAD_NOT_RECOVERED: Final = "WorkloadNotRecovered"
 ROTATION_HALTED: Final = "RotationHalted"
 ROTATION_RESUMED: Final = "RotationResumed"
 PODS_MAY_WAIT: Final = "PodsMayWait"
+DEREGISTRATION_STARTED: Final = "DeregistrationStarted"
+DEREGISTRATION_SKIPPED: Final = "DeregistrationSkipped"
 PRE_PULL_COMPLETED: Final = "PrePullCompleted"
 PRE_PULL_FAILED: Final = "PrePullFailed"
 PRE_PULL_SKIPPED: Final = "PrePullSkipped"
@@ -368,6 +376,7 @@ NORMAL_EVENTS: Final = frozenset(
         NODE_CLOSED,
         NODE_REOPENED,
         SURGE_CLAMPED,
+        DEREGISTRATION_STARTED,
         PRE_PULL_COMPLETED,
     }
 )

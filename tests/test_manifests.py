@@ -33,6 +33,8 @@ RIGHTS = {
     ("cluster", HOOKS, "", "nodes"): ["get", "list", "patch"],
     ("cluster", HOOKS, "", "pods"): ["list"],
     ("cluster", HOOKS, "policy", "poddisruptionbudgets"): ["list"],
+    ("cluster", HOOKS, "", "services"): ["list"],
+    ("cluster", HOOKS, "discovery.k8s.io", "endpointslices"): ["list"],
     ("cluster", HOOKS, "autoscaling", "horizontalpodautoscalers"): ["list"],
     ("cluster", HOOKS, "apps", "daemonsets"): ["get", "list"],
     ("cluster", HOOKS, "apps", "deployments"): ["get"],

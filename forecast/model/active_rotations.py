@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
+from hooks.rotation.checks.deregistration import deregistered_since
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
@@ -26,6 +27,8 @@ class ActiveRotation:
     start: datetime
     deleted: datetime | None
     successor: Claim | None
+    deregistered: datetime | None = None
+    """Since when the old node has been out of its load balancers, if the rotation has taken it out."""
 
     @property
     def is_canary(self) -> bool:
@@ -50,7 +53,9 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
             if deleted is None and lane.delete_decided:
                 deleted = _time_or(lane.draining_at, obs.now)
             start = min(_time_or(claim.started_at, deleted or obs.now), obs.now)
-            rotations.append(ActiveRotation(claim, lane, start, deleted, None))
+            node = next((each for each in obs.nodes if each.name == claim.node_name), None)
+            since = deregistered_since(claim, node, obs.now)
+            rotations.append(ActiveRotation(claim, lane, start, deleted, None, since))
     return tuple(_with_successors(obs, sorted(rotations, key=lambda rotation: rotation.start)))
 
 

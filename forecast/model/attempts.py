@@ -13,6 +13,7 @@ from typing import Final
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from hooks.rotation.checks.candidate import PoolSituation
+from hooks.rotation.checks.deregistration import wait_ends_at
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
@@ -83,11 +84,15 @@ class AttemptPredictor:
             blocking_hazard(hazards, policy, rotation.claim, now, last_chance=last_chance)
         )
         fails, pull = node.has_unmovable_pods or blocked, current_pull(rotation.claim)
+        if rotation.deregistered is not None and not fails:
+            deleted = self._deregistered_at(node, rotation.deregistered)
+            deleted = max(deleted, now, self._freeze_end)
+            return self._simulate_drain(node, Mode.SURGE, rotation.start, deleted)
         if pull is None or fails:
             return self._simulate_surge(node, rotation.start, fails=fails)
         # The new node is Ready, so readyTimeout no longer applies.
         pulled = now if pull.complete or pull.problem else self._pulled_at(node, pull.started)
-        deleted = max(pulled, now, self._freeze_end)
+        deleted = self._deregistered_at(node, max(pulled, now, self._freeze_end))
         return self._simulate_drain(node, Mode.SURGE, rotation.start, deleted)
 
     def _pulled_at(self, node: SimulatedNode, ready_at: datetime) -> datetime:
@@ -102,6 +107,12 @@ class AttemptPredictor:
         )
         return end if latest is None else max(min(end, latest), ready_at)
 
+    def _deregistered_at(self, node: SimulatedNode, began: datetime) -> datetime:
+        """Return when a wait for the load balancers that ``began`` then ends, if the policy has one."""
+        if not self._policy.deregistration_delay:
+            return began
+        return max(wait_ends_at(self._policy, node.claim, began), began)
+
     def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
         """Predict the outcome of a rotation attempt that provisions the new node first.
 
@@ -114,12 +125,12 @@ class AttemptPredictor:
         timeout_at = min(timeout_at, node.deadline or timeout_at)
         if fails or ready_at >= timeout_at:
             return Attempt(Mode.SURGE, start, None, max(timeout_at, self._forecast_start))
-        # The drain begins once the new node is Ready and has the images.
-        pulled_at = self._pulled_at(node, ready_at)
-        if node.deadline is not None and pulled_at >= node.deadline:
+        # The drain begins once the new node is Ready and has the images, and the old node is deregistered.
+        deleted = self._deregistered_at(node, self._pulled_at(node, ready_at))
+        if node.deadline is not None and deleted >= node.deadline:
             return Attempt(Mode.SURGE, start, None, node.deadline)
-        attempt = self._simulate_drain(node, Mode.SURGE, start, pulled_at)
-        return replace(attempt, pulls_from=ready_at) if ready_at < pulled_at else attempt
+        attempt = self._simulate_drain(node, Mode.SURGE, start, deleted)
+        return replace(attempt, ready_at=ready_at) if ready_at < deleted else attempt
 
     def _simulate_drain(
         self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime

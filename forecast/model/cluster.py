@@ -98,8 +98,8 @@ class SimulatedPool:
         """Return the name of the new node's NodeClaim from the time at which the rotation has found it."""
         # The snapshot's annotation belongs to the first attempt.
         found = node.claim.surge_claim if len(node.attempts) == 1 else None
-        is_pulling = (node.attempts[-1].pulls_from or NEVER) <= self._clock.now
-        return found or (node.successor_name if is_pulling else None)
+        is_ready = (node.attempts[-1].ready_at or NEVER) <= self._clock.now
+        return found or (node.successor_name if is_ready else None)
 
     def _is_deleted(self, node: SimulatedNode) -> bool:
         return (node.attempts[-1].deleted or NEVER) <= self._clock.now
@@ -122,7 +122,7 @@ class SimulatedPool:
         attempts, slow = [n.attempts[-1] for n in self.in_progress], usual_surge_time(self.policy)
         times = (
             *self._ready_at.values(),
-            *(at for each in attempts for at in (each.pulls_from, each.deleted)),
+            *(at for each in attempts for at in (each.ready_at, each.deleted)),
             *(add_clamped(each.start, slow + TICK) for each in attempts),
         )
         return min((at for at in times if at and at > self._clock.now), default=None)

@@ -10,7 +10,7 @@ from forecast.model.simulated_node import Assumptions, SimulatedNode
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.calendar import merge_exclusions, time_outside
-from hooks.rotation.policy.schedule import expected_pre_pull_time
+from hooks.rotation.policy.schedule import expected_wait_after_ready
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences
 from hooks.values import value_class
 
@@ -45,7 +45,7 @@ def demand_per_window(
     due_times = sorted(node.due for node in due_nodes if node.due)
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
     starts = sorted(node.rotation.start for node in queued if node.rotation)
-    surge = assumed.surge_time(policy) + expected_pre_pull_time(policy)
+    surge = assumed.surge_time(policy) + expected_wait_after_ready(policy)
     drain = assumed.drain_time(policy, pool.termination_grace_period)
     drain_and_cooldown = drain + policy.cooldown_after
     start_interval = max(

@@ -177,6 +177,16 @@ class Fleet:
         del pool_uid, since
         return ""
 
+    def services(self, namespace: str) -> tuple[()]:
+        """Return no Service, because a forecast assumes that every node may leave its load balancers."""
+        del namespace
+        return ()
+
+    def endpoint_nodes(self, namespace: str, service: str) -> frozenset[str]:
+        """Return no Node, for the same reason as :meth:`services`."""
+        del namespace, service
+        return frozenset()
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
         return self.daemons

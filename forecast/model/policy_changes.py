@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from forecast.model import causes
 from forecast.model.simulated_node import Assumptions
-from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.policy import Jobs, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
@@ -68,7 +68,7 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
     """Return the change that gives one static NodePool a copy of ``policy`` with the Recreate strategy."""
     return PolicyChange(
         "give this NodePool a separate RotationPolicy with `strategy: Recreate`",
-        replace(policy, recreate=True, parallelism=1, pre_pull=None),
+        replace(policy, recreate=True, parallelism=1, pre_pull=None, deregistration_delay=ZERO),
         _STATIC,
         affects_nodes=True,
     )

@@ -19,17 +19,18 @@ from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.deregistration import attempt_time_limit, wait_ends_at
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker, load_key
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import ZERO, add_clamped, elapsed
+from hooks.rotation.model.durations import add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
-from hooks.rotation.policy.schedule import duration_or_none, max_pre_pull_time
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
@@ -48,11 +49,13 @@ class RotationProgress:
     bound: timedelta | None
     """The time limit of the phase: ``readyTimeout`` for a surge, ``terminationGracePeriod`` for a drain.
 
-    None means that there is no known limit. A pre-pull adds its timeout to the limit of a surge.
+    None means that there is no known limit. A pre-pull and a deregistration extend the limit of a surge.
     """
     early: bool = False
     """Whether the rotation started before the node was due, because of ``rotateAhead``."""
     pre_pull: PrePullStatus | None = None
+    deregistering_until: datetime | None = None
+    """When the wait for the load balancers ends, if that wait has begun and the drain has not."""
 
 
 @value_class
@@ -200,10 +203,16 @@ def _rotation_status(
 ) -> RotationProgress:
     pull = pre_pull_status_of(fleet, policy, active.claim)
     if active.deleted is None:
-        pulling = ZERO if policy is None or pull is None else max_pre_pull_time(policy)
-        bound = None if policy is None else policy.ready_timeout + pulling
+        claim, since = active.claim, active.deregistered
+        bound = attempt_time_limit(policy, claim, fleet.node(claim.node_name)) if policy else None
+        until = wait_ends_at(policy, claim, since) if policy and since else None
         return RotationProgress(
-            active, Phase.SURGING, elapsed(active.start, now), bound, pre_pull=pull
+            active,
+            Phase.SURGING,
+            elapsed(active.start, now),
+            bound,
+            pre_pull=pull,
+            deregistering_until=until,
         )
     grace = duration_or_none(active.claim.termination_grace_period)
     return RotationProgress(

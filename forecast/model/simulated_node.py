@@ -19,8 +19,8 @@ from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.schedule import (
     duration_or_none,
     expected_drain_time,
-    expected_pre_pull_time,
     expected_rotation_time,
+    expected_wait_after_ready,
 )
 from hooks.values import value_class
 
@@ -50,7 +50,7 @@ class Assumptions:
         """Return the assumed time from the start of a rotation until the new node is Ready."""
         if self.provisioning is not None:
             return self.provisioning
-        return expected_rotation_time(policy, ZERO) - expected_pre_pull_time(policy)
+        return expected_rotation_time(policy, ZERO) - expected_wait_after_ready(policy)
 
     def drain_time(self, policy: Policy, grace: ParsedDuration) -> timedelta:
         """Return the assumed time to drain and remove a node whose Pods can all be evicted.
@@ -151,8 +151,8 @@ class Attempt:
     """Whether the node is drained in spite of a hazard, because this is its last chance."""
     closed: datetime | None = None
     """When the node is closed to new Pods for this attempt, or None if the node stays open."""
-    pulls_from: datetime | None = None
-    """When the new node is Ready, if a pre-pull then delays the delete."""
+    ready_at: datetime | None = None
+    """When the new node is Ready, if a pre-pull or a deregistration then delays the delete."""
     waits_from: datetime | None = None
     """From when only blocked Pods remain, so that the drain no longer counts against ``parallelism``."""
     trial: bool = False

@@ -31,6 +31,7 @@ from hooks.rotation.model.writes import (
     CloseNode,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
+    DeregisterNode,
     EmitEvent,
     PatchClaim,
     ProtectNode,
@@ -43,6 +44,7 @@ from hooks.rotation.state.closed_nodes import close_change, reopen_change
 from hooks.rotation.state.node_marks import (
     PROTECTIONS,
     NodeChange,
+    deregister_change,
     part_of,
     protect_change,
     unprotect_change,
@@ -114,6 +116,8 @@ class Applier:
                 return self._patch_node(
                     node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
                 )
+            case DeregisterNode(node, claim, at):
+                return self._patch_node(node, lambda n: deregister_change(n, claim, at))
             case UnprotectNode():
                 return self._unprotect_node(write)
             case CloseNode() | ReopenNode():

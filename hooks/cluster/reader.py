@@ -35,6 +35,7 @@ from hooks.protocol.core import (
     parse_pod_leniently,
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.services import parse_endpoint_nodes, parse_service
 from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
 from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.nodepool import Pool
@@ -42,6 +43,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
+from hooks.rotation.model.services import Service
 
 Value = TypeVar("Value")
 VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
@@ -54,7 +56,7 @@ _CONTROLLERS: Final = {
 }
 _UNSCHEDULED: Final = "spec.nodeName=,status.phase=Pending"
 WHOLE_LIST_LIMIT: Final = 5000
-"""The limit of the lists that no selector can narrow: NodePools, DaemonSets and the PDBs of a namespace."""
+"""The limit of the lists that no selector can narrow, such as NodePools and the PDBs of a namespace."""
 OPTIONAL_READ_TIMEOUT: Final = 2.0
 """The total number of seconds allowed for optional reads, such as those that add detail to an Event.
 
@@ -112,6 +114,17 @@ class ApiReader:
         """Return the HorizontalPodAutoscalers of a namespace."""
         query = ListQuery(resources.AUTOSCALERS, WHOLE_LIST_LIMIT, namespace)
         return self._list(parse_autoscaler, "a HorizontalPodAutoscaler", query)
+
+    def services(self, namespace: str) -> tuple[Service, ...]:
+        """Return the Services of a namespace."""
+        query = ListQuery(resources.SERVICES, WHOLE_LIST_LIMIT, namespace)
+        return self._list(parse_service, "a Service", query)
+
+    def endpoint_nodes(self, namespace: str, service: str) -> frozenset[str]:
+        """Return the names of the Nodes on which the Service has a Ready endpoint."""
+        label = f"kubernetes.io/service-name={service}"
+        query = ListQuery(resources.ENDPOINTSLICES, LIST_LIMIT, namespace, labels=label)
+        return frozenset().union(*self._list(parse_endpoint_nodes, "an EndpointSlice", query))
 
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or "".

@@ -62,7 +62,12 @@ REPLICASET: Final = Kind("ReplicaSet", REPLICASETS)
 
 STARTUP_SWEEP_TIMEOUT: Final = 60.0
 """The time limit of the cleanup at startup, in seconds. Objects that are not reached are left unchanged."""
-MARKER_KEYS: Final = (names.SURGE_FOR, names.DO_NOT_DISRUPT_OWNED, names.CORDONED)
+MARKER_KEYS: Final = (
+    names.SURGE_FOR,
+    names.DO_NOT_DISRUPT_OWNED,
+    names.CORDONED,
+    names.DEREGISTERED_AT,
+)
 """The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
 CLOSED_KEYS: Final = (names.CLOSED, names.CLOSED_AT)
 """The keys of the taint, the label and the annotation of a Node that is closed to new Pods."""

@@ -30,6 +30,7 @@ class KnownAnnotations(TypedDict, total=False):
     do_not_disrupt: Annotated[str, Field(alias=names.DO_NOT_DISRUPT)]
     owned: Annotated[str, Field(alias=names.DO_NOT_DISRUPT_OWNED)]
     cordoned: Annotated[str, Field(alias=names.CORDONED)]
+    deregistered_at: Annotated[str, Field(alias=names.DEREGISTERED_AT)]
     closed_at: Annotated[str, Field(alias=names.CLOSED_AT)]
     mirror: Annotated[str, Field(alias=names.MIRROR_ANNOTATION)]
 

@@ -193,6 +193,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         suspend=spec.suspend,
         dry_run=spec.dry_run,
         ready_timeout=parse_duration(surge.ready_timeout),
+        deregistration_delay=parse_duration(surge.deregistration_delay or "0s"),
         cooldown_after=parse_duration(surge.cooldown_after),
         failure_pause=_optional_duration(surge.failure_pause),
         drain_estimate=_optional_duration(surge.drain_estimate),

@@ -200,6 +200,9 @@ class Surge(PolicyModel):
     parallelism: Annotated[int, Field(ge=1, le=MAX_LANES)] | None = None
     cordon: Literal["AtOnce", "WhenReady"] | None = None
     ready_timeout: PositiveDuration = Field(default="15m", alias="readyTimeout")
+    deregistration_delay: NonNegativeDuration | None = Field(
+        default=None, alias="deregistrationDelay"
+    )
     cooldown_after: NonNegativeDuration = Field(default="10m", alias="cooldownAfter")
     failure_pause: NonNegativeDuration | None = Field(default=None, alias="failurePause")
     drain_estimate: PositiveDuration | None = Field(default=None, alias="drainEstimate")

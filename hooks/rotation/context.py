@@ -14,19 +14,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Final
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.deregistration import attempt_time_limit
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
-from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
+from hooks.rotation.checks.pre_pull import fatal_pull
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
@@ -38,17 +38,11 @@ from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
-from hooks.rotation.policy.schedule import Schedule, max_pre_pull_time
+from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
-
-MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
-"""How far a ``started-at`` annotation may lie in the future and still count as clock skew.
-
-A timestamp that lies further in the future is treated as invalid.
-"""
 
 
 class View:
@@ -257,9 +251,9 @@ class GovernedRotation(Rotation):
 
     @property
     def time_limit(self) -> timedelta:
-        """How long the attempt may last: ``readyTimeout``, plus ``prePull.timeout`` once a pull has begun."""
-        pulling = ZERO if current_pull(self.claim) is None else max_pre_pull_time(self.policy)
-        return self.policy.ready_timeout + pulling
+        """How long the attempt may last."""
+        node = self.view.node_named(self.claim.node_name)
+        return attempt_time_limit(self.policy, self.claim, node)
 
     @property
     def failed_pull(self) -> PullRecord | None:

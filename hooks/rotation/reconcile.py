@@ -185,8 +185,8 @@ def _has_no_usable_successor(rotation: GovernedRotation) -> bool:
     may_go_on = rotation.is_state(ClaimState.PENDING) and rotation.placeholder_is_running
     if not may_go_on or rotation.view.frozen or _is_called_off(rotation):
         return True
-    # The pre-pull has its own timeout.
-    return rotation.not_ready_reason not in {None, Reason.PRE_PULLING}
+    # The pre-pull and the deregistration have their own time limits.
+    return rotation.not_ready_reason not in {None, Reason.PRE_PULLING, Reason.DEREGISTERING}
 
 
 def _successor_is_ready(rotation: GovernedRotation) -> bool:

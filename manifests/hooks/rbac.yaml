@@ -61,6 +61,15 @@ rules:
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
     verbs: [list]
+  # With surge.deregistrationDelay, the hook server finds the Services that a load balancer reaches only
+  # through the nodes of their Pods.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
+  # The hook server checks that each of those Services has a Ready endpoint on another node.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
   # The hook server lists DaemonSets to estimate the capacity that they need on a new node. It gets a
   # DaemonSet to check whether the DaemonSet should run on the new node.
   - apiGroups: [apps]

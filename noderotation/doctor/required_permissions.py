@@ -55,6 +55,8 @@ HOOK_SERVER: Final = (
     *_rule("get delete", "", "pods", names.NAMESPACE),
     *_rule("list", "policy", "poddisruptionbudgets"),
     *_rule("list", "autoscaling", "horizontalpodautoscalers"),
+    *_rule("list", "", "services"),
+    *_rule("list", "discovery.k8s.io", "endpointslices"),
     *_rule("get list", "apps", "daemonsets"),
     *_rule("get", "apps", "deployments replicasets statefulsets"),
     *_rule("get", "batch", "jobs"),
@@ -97,6 +99,8 @@ OPTIONAL: Final = frozenset(
     (
         *_HISTORY,
         *_rule("list", "autoscaling", "horizontalpodautoscalers"),
+        *_rule("list", "", "services"),
+        *_rule("list", "discovery.k8s.io", "endpointslices"),
         *_rule("list", "apps", "daemonsets"),
         *_rule("get", "", "persistentvolumeclaims persistentvolumes"),
         *_rule("get", "storage.k8s.io", "csinodes"),

@@ -185,7 +185,7 @@ def status_json(
 
 
 def _rotation_fields(rotation: RotationProgress) -> JsonObject:
-    flight = rotation.rotation
+    flight, until = rotation.rotation, rotation.deregistering_until
     return {
         "nodeClaim": flight.claim.name,
         "mode": flight.lane.mode.value,
@@ -197,6 +197,7 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "canary": flight.is_canary,
         "waiting": flight.lane.is_waiting,
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
+        **({} if until is None else {"deregisteringUntil": until}),
     }
 
 

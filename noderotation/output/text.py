@@ -230,6 +230,8 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
         yield words.underway(each)
         if each.pre_pull is not None:
             yield words.pre_pull(each.rotation.claim.name, each.pre_pull, now)
+        if each.deregistering_until is not None:
+            yield words.deregistration(each.rotation.claim.node_name, each.deregistering_until, now)
     traits = pool.reason.traits
     if traits.note:
         yield traits.note

@@ -20,7 +20,11 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
-from hooks.rotation.policy.schedule import expected_pre_pull_time, max_pre_pull_time
+from hooks.rotation.policy.schedule import (
+    deregistration_time,
+    expected_pre_pull_time,
+    max_pre_pull_time,
+)
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
@@ -267,6 +271,7 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
     if policy is None:
         return "No RotationPolicy applies to this NodePool."
     drain = assumed.drain_time(policy, pool.pool.termination_grace_period)
+    delay = deregistration_time(policy)
     failure_note = (
         f" It also assumes that {assumed.failure_rate * 100:g} % of the rotation attempts fail"
         f" (seed {assumed.seed})."
@@ -277,6 +282,11 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."
         + _pre_pull_assumption(policy)
+        + (
+            f" Each drain first waits {format_human_duration(delay)} for load balancers."
+            if delay
+            else ""
+        )
         + (failure_note if assumed.failure_rate else "")
     )
 
@@ -303,6 +313,12 @@ def pre_pull(claim: str, status: PrePullStatus, now: datetime) -> str:
         f"{subject} is pulling {counted(status.missing, 'image')} onto Node {status.node}, and times"
         f" out in {left}."
     )
+
+
+def deregistration(node: str, until: datetime, now: datetime) -> str:
+    """Describe the wait for the load balancers of a Node."""
+    state = f"ends in {roughly(until - now)}" if now < until else "has ended"
+    return f"Node {node} is excluded from load balancers, and surge.deregistrationDelay {state}."
 
 
 def schedule_of(policy: Policy) -> str:
@@ -345,6 +361,8 @@ def underway(rotation: RotationProgress) -> str:
     )
     if flight.deleted is not None:
         activity = "has been draining"
+    elif rotation.deregistering_until is not None:
+        activity = "has been waiting for its replacement node and its load balancers"
     elif rotation.pre_pull is not None:
         activity = "has been waiting for its replacement node and its images"
     elif flight.lane.mode is Mode.SURGE:

@@ -258,3 +258,26 @@ def test_only_the_pre_pull_pod_of_an_ended_rotation_is_deleted(
         cluster.put(PODS, pod)
     changes = sweep_stale(connection, NAMESPACE, NOW).changes
     assert [one.name for one in changes if "prepull" in one.name] == ["noderotation-prepull-old-1"]
+
+
+def test_a_node_returns_to_its_load_balancers_unless_the_label_is_needed_or_foreign(
+    cluster: StandIn, connection: Connection
+) -> None:
+    key = "node.kubernetes.io/exclude-from-external-load-balancers"
+    # An older release has rolled back `forgotten`, and has left the keys that it does not know.
+    nodes = {
+        "forgotten": ("noderotation", None),
+        "ended": ("noderotation", "old-1"),
+        "waiting": ("noderotation", "api-1"),
+        "users": ("true", "old-1"),
+        "draining": ("karpenter", "old-2"),
+    }
+    for name, (value, rotation) in nodes.items():
+        one = node(name, ours(deregistered_at="2026-11-29T21:59:00Z"), surge_for=rotation)
+        one["metadata"]["labels"] |= {key: value, "karpenter.sh/nodepool": "batch"}
+        cluster.put(NODES, one)
+    sweep_stale(connection, NAMESPACE, NOW)
+    kept = [
+        name for name in nodes if key in connection.get(f"{NODES}/{name}")["metadata"]["labels"]
+    ]
+    assert kept == ["waiting", "users", "draining"]

@@ -206,6 +206,7 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.safety.recoveryTimeout",
         "spec.safety.canarySoak",
         "spec.prePull.timeout",
+        "spec.surge.deregistrationDelay",
         "spec.jobs.closeBefore",
         "spec.jobs.maxClosedNodes",
         "spec.jobs.podSelector.matchLabels",

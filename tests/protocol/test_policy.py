@@ -128,6 +128,7 @@ def test_every_field_is_read() -> None:
         required=(),
         preferred=("topology.kubernetes.io/zone", "example.com/disk"),
         fallback=True,
+        deregistration_delay=timedelta(minutes=3),
         pre_pull=PrePull(timedelta(minutes=7), required=True, secrets=("registry.example.com",)),
         jobs=Jobs(timedelta(hours=2), Selector((("spark-role", "executor"),)), 25),
         safety=Safety(

@@ -14,15 +14,8 @@ from hooks.rotation.model.decision import Step
 from tests.support.arrivals import recorded, strike
 from tests.support.happenings import abort, always, announced, delete_policy, on
 from tests.support.live import POD
-from tests.support.mishaps import Fault, Journey, Run
-from tests.support.pulls import PULLER, is_pulling, kubelet_reports, not_found, world
-
-
-def suspend(run: Run) -> None:
-    """Keep further attempts from starting, and leave the rest of the policy as it is."""
-    run.cluster.policies["api"]["spec"]["suspend"] = True
-    run.cluster.touch(run.cluster.policies["api"])
-
+from tests.support.mishaps import Fault, Journey
+from tests.support.pulls import PULLER, is_pulling, kubelet_reports, not_found, suspend, world
 
 WITHOUT_PRE_PULL = {Step.DECIDE_DELETE, Step.DRAINING, Step.COMPLETED, Step.IDLE}
 """The steps that a pre-pull does not change. The other crash-point tests strike at them."""

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from typing import Self
+
+from typing_extensions import override
 
 from forecast.model.simulated_node import Assumptions
 from tests.scenarios.foreseen import foresee, happened, planned
@@ -54,3 +57,12 @@ class Pools(DirectStage):
         self.pause(ASSUMED.span.total_seconds())
         assert [one.claim for one in happened(self.changes, "p")] == plan
         return plan
+
+
+class WithCommands(Pools):
+    """A stage whose API server also listens on a port, so that commands can reach it."""
+
+    @override
+    def __enter__(self) -> Self:
+        self._api_server.start()
+        return super().__enter__()

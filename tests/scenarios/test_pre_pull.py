@@ -5,10 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from datetime import datetime
-from typing import Self
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from simulator.cluster.controller import Pace
@@ -17,21 +15,12 @@ from simulator.verdict.case import Case
 from simulator.verdict.checks import ALWAYS, AT_THE_END, violations
 from simulator.verdict.queries import is_ready
 from simulator.verdict.rotations import rotations
-from tests.scenarios.hard_pools import Pools
+from tests.scenarios.hard_pools import Pools, WithCommands
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 
 MINUTE = 60
 STRICT: Object = {"enabled": True, "failurePolicy": "Fail"}
-
-
-class WithCommands(Pools):
-    """A stage whose API server also listens on a port, so that commands can reach it."""
-
-    @override
-    def __enter__(self) -> Self:
-        self._api_server.start()
-        return super().__enter__()
 
 
 @pytest.fixture

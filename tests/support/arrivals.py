@@ -102,6 +102,7 @@ def _notes(thing: Json) -> dict[str, object]:
 def _node(host: Json) -> dict[str, object]:
     return _notes(host) | {
         "label": host["metadata"]["labels"].get(names.SURGE_FOR),
+        "excluded": host["metadata"]["labels"].get(names.EXCLUDE_FROM_LOAD_BALANCERS),
         "cordoned": host["spec"].get("unschedulable", False),
         "taints": host["spec"].get("taints", []),
     }

@@ -93,3 +93,9 @@ def is_deleted(stage: Stage) -> bool:
 def notes(stage: Stage, reason: str) -> list[str]:
     """Return the messages of the Events with this reason."""
     return [str(event["note"]) for event in stage.events.values() if event["reason"] == reason]
+
+
+def suspend(run: Run) -> None:
+    """Keep further attempts from starting, and leave the rest of the policy as it is."""
+    run.cluster.policies["api"]["spec"]["suspend"] = True
+    run.cluster.touch(run.cluster.policies["api"])

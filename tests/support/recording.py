@@ -22,6 +22,7 @@ from hooks.rotation.model.writes import (
     CloseNode,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
+    DeregisterNode,
     EmitEvent,
     PatchClaim,
     ProtectNode,
@@ -146,7 +147,13 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
     match write:
         case PatchClaim(claim):
             return (kind, name) == (CLIENT[0], claim)
-        case ProtectNode(node) | UnprotectNode(node) | CloseNode(node) | ReopenNode(node):
+        case (
+            ProtectNode(node)
+            | UnprotectNode(node)
+            | CloseNode(node)
+            | ReopenNode(node)
+            | DeregisterNode(node)
+        ):
             return (kind, name) == (CLIENT[1], node)
         case DeleteRotatedClaim():
             return (kind, name) == (CLIENT[2], write.claim)

@@ -199,6 +199,7 @@ SURGE_FIELDS = {
     "parallelism",
     "cordon",
     "readyTimeout",
+    "deregistrationDelay",
     "cooldownAfter",
     "failurePause",
     "drainEstimate",

@@ -42,6 +42,8 @@ AMONG_WRITES = {
     "RotationResumed",
     "RotationWaiting",
     "WriteRefused",
+    "DeregistrationSkipped",
+    "DeregistrationStarted",
     "PrePullCompleted",
     "PrePullFailed",
     "PrePullSkipped",

@@ -11,6 +11,7 @@ from datetime import datetime
 
 from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.deregistration import plan_deregistration
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
@@ -85,6 +86,10 @@ def find_delete_objection(
     # old node may make the database's operator move that role to another Pod.
     if objection is None and drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
+    # The node leaves its load balancers last, so that it serves for as long as the drain cannot begin.
+    if objection is None and host is not None:
+        blocker = plan_deregistration(reader, write.policy, claim, write.now).blocker
+        objection = Objection(Reason.DEREGISTERING, blocker) if blocker else None
     return objection
 
 

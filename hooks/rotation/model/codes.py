@@ -50,6 +50,7 @@ class Code(StrEnum):
     DRAIN_ESTIMATE_ABOVE_TGP = "DrainEstimateAboveTGP"
     PROVISIONING_ESTIMATE_ABOVE_READY_TIMEOUT = "ProvisioningEstimateAboveReadyTimeout"
     PRE_PULL_INEFFECTIVE = "PrePullIneffective"
+    DEREGISTRATION_INEFFECTIVE = "DeregistrationIneffective"
     THROUGHPUT_BELOW_ARRIVAL = "ThroughputBelowArrival"
     THROUGHPUT_BURST_SHORTFALL = "ThroughputBurstShortfall"
     ROTATION_SPANS_NEXT_WINDOW = "RotationSpansNextWindow"

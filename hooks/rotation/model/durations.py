@@ -37,6 +37,11 @@ _GO_UNITS: Final[Mapping[str, int]] = MappingProxyType(
 _FLAG_UNITS: Final[Mapping[str, int]] = MappingProxyType({**_GO_UNITS, "d": 86_400 * _SECOND})
 
 SECOND: Final = timedelta(seconds=1)
+MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
+"""How far an annotation such as ``started-at`` may lie in the future and still count as clock skew.
+
+A timestamp that lies further in the future is treated as invalid.
+"""
 ALWAYS: Final = datetime.min.replace(tzinfo=UTC)
 """The time from which something applies that has no beginning."""
 NEVER: Final = datetime.max.replace(tzinfo=UTC)

@@ -136,6 +136,7 @@ class Node:
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
     closed_at: ParsedTime = None
+    deregistered_at: ParsedTime = None
 
     @property
     def closed(self) -> bool:
@@ -165,6 +166,11 @@ class Node:
         return self.labels.get(names.AVOID)
 
     @property
+    def excluded_by_us(self) -> bool:
+        """Whether noderotation, rather than a user or Karpenter, keeps the Node out of load balancers."""
+        return self.labels.get(names.EXCLUDE_FROM_LOAD_BALANCERS) == names.EXCLUDED_BY_US
+
+    @property
     def marked(self) -> bool:
         """Whether the Node has any of the annotations or labels that noderotation sets during a rotation."""
         return (
@@ -174,4 +180,6 @@ class Node:
             or (self.do_not_disrupt_owned and not self.closed)
             or self.cordoned_by_us
             or self.avoided is not None
+            or self.deregistered_at is not None
+            or self.excluded_by_us
         )

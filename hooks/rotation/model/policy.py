@@ -98,6 +98,7 @@ class Policy:
     suspend: bool = False
     dry_run: bool = False
     ready_timeout: timedelta = timedelta(minutes=15)
+    deregistration_delay: timedelta = ZERO
     cooldown_after: timedelta = timedelta(minutes=10)
     failure_pause: timedelta | None = None
     drain_estimate: timedelta | None = None

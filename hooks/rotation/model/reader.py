@@ -14,6 +14,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume, pdb_selects_pod
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.services import Service
 
 Asked = ParamSpec("Asked")
 Answer = TypeVar("Answer")
@@ -65,6 +66,12 @@ class Reader(Protocol):
 
     def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
         """Return the HorizontalPodAutoscalers of a namespace."""
+
+    def services(self, namespace: str) -> tuple[Service, ...]:
+        """Return the Services of a namespace."""
+
+    def endpoint_nodes(self, namespace: str, service: str) -> frozenset[str]:
+        """Return the names of the Nodes on which the Service has a Ready endpoint."""
 
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or ""."""
@@ -139,6 +146,8 @@ class CachingReader:
         self.placeholder = _cached(reader.placeholder)
         self.budgets = _cached(reader.budgets)
         self.autoscalers = _cached(reader.autoscalers)
+        self.services = _cached(reader.services)
+        self.endpoint_nodes = _cached(reader.endpoint_nodes)
         self.placeholder_rejection = reader.placeholder_rejection
         self.controller = _cached(reader.controller)
         self.active_pods = _cached(reader.active_pods)

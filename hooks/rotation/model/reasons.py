@@ -445,6 +445,10 @@ class Reason(StrEnum):
         "PrePullFailed", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=Event(On.CLAIM, "Warning"),
         meaning="an image could not be pulled in time",
     )
+    DEREGISTERING = stage(
+        "Deregistering", Topic.SUCCESSOR, OnDelete.POSTPONE, event=None,
+        meaning="the replacement node is ready, and the old node is leaving its load balancers",
+    )
     HOST_LEAVING = stage(
         "HostLeaving", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
         meaning="the replacement node is itself being removed or repaired, or the placeholder Pod has"

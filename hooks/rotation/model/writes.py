@@ -90,6 +90,16 @@ class UnprotectNode:
 
 
 @value_class
+class DeregisterNode:
+    """A request to take the old Node of the rotation of ``claim`` out of its load balancers."""
+
+    node: str
+    claim: str
+    at: datetime | None
+    """When the wait for the load balancers begins. None puts the Node back instead."""
+
+
+@value_class
 class CloseNode:
     """A request to close a Node to new Pods with a taint. The write is idempotent, and never stops a sync."""
 
@@ -179,6 +189,7 @@ Write: TypeAlias = (
     PatchClaim
     | ProtectNode
     | UnprotectNode
+    | DeregisterNode
     | CloseNode
     | ReopenNode
     | DeleteRotatedClaim

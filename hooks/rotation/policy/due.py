@@ -14,7 +14,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion, Policy
 from hooks.rotation.policy.calendar import merge_exclusions
-from hooks.rotation.policy.schedule import deadline, max_pre_pull_time
+from hooks.rotation.policy.schedule import deadline, deregistration_time, max_pre_pull_time
 from hooks.rotation.policy.timetable import Timetable, last_start
 from hooks.rotation.policy.windows import next_opening, open_occurrence, window_figures
 
@@ -86,8 +86,9 @@ def fallback_after(policy: Policy, claim: Claim) -> datetime | None:
     """
     if not policy.fallback or deadline(claim) is None:
         return None
-    # The pre-pull is not counted, because it is never a reason to go without a new node.
-    return add_clamped(last_start(policy, claim), max_pre_pull_time(policy))
+    # Neither the pre-pull nor the deregistration is a reason to go without a new node.
+    optional = max_pre_pull_time(policy) + deregistration_time(policy)
+    return add_clamped(last_start(policy, claim), optional)
 
 
 def fallback_applies(policy: Policy, claim: Claim, now: datetime) -> bool:

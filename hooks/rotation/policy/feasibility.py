@@ -128,6 +128,13 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             "to expire without pulling any image. To never evict a Pod whose image cannot be "
             "pulled, set surge.forcefulFallback.enabled to false.",
         )
+    if policy.deregistration_delay and policy.recreate:
+        yield warning(
+            Code.DEREGISTRATION_INEFFECTIVE,
+            f"surge.deregistrationDelay ({format_human_duration(policy.deregistration_delay)}) has no "
+            "effect with strategy: Recreate, because the wait begins when a replacement node is "
+            "ready. Remove the field, or use strategy: Surge.",
+        )
     if names.ZONE_LABEL not in policy.required:
         yield warning(
             Code.ZONE_NOT_REPLICATED,

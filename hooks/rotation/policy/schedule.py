@@ -129,6 +129,7 @@ def max_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     return (
         policy.ready_timeout
         + max_pre_pull_time(policy)
+        + deregistration_time(policy)
         + (ASSUMED_GRACE_PERIOD if known_grace is None else known_grace)
         + SYNC_MARGIN
     )
@@ -143,7 +144,7 @@ def expected_rotation_time(policy: Policy, grace: ParsedDuration) -> timedelta:
     if provisioning is None:
         provisioning = DEFAULT_PROVISIONING_ESTIMATE
     # Provisioning cannot outlast readyTimeout.
-    preparation = min(provisioning, policy.ready_timeout) + expected_pre_pull_time(policy)
+    preparation = min(provisioning, policy.ready_timeout) + expected_wait_after_ready(policy)
     return preparation + expected_drain_time(policy, grace)
 
 
@@ -162,6 +163,16 @@ def max_pre_pull_time(policy: Policy) -> timedelta:
 def expected_pre_pull_time(policy: Policy) -> timedelta:
     """Return how long a rotation is expected to wait for images."""
     return min(max_pre_pull_time(policy), _PRE_PULL_ESTIMATE)
+
+
+def deregistration_time(policy: Policy) -> timedelta:
+    """Return how long a rotation waits for load balancers to deregister the old node."""
+    return ZERO if policy.recreate else policy.deregistration_delay
+
+
+def expected_wait_after_ready(policy: Policy) -> timedelta:
+    """Return how long the delete is expected to wait once the new node is Ready."""
+    return expected_pre_pull_time(policy) + deregistration_time(policy)
 
 
 def deadline(claim: Claim) -> datetime | None:

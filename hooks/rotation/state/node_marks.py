@@ -9,15 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import field
+from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.successor.placeholder import label_value
 from hooks.values import value_class
 
-PROTECTIONS: Final = ((names.CORDONED,), (names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED))
-"""The annotations of each protection that can be removed from a Node without the others."""
+PROTECTIONS: Final = (
+    (names.EXCLUDE_FROM_LOAD_BALANCERS, names.DEREGISTERED_AT),
+    (names.CORDONED,),
+    (names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED),
+)
+"""The annotations and labels of each protection that can be removed from a Node without the others."""
 
 
 @value_class
@@ -84,6 +90,20 @@ def protect_change(
     return NodeChange(annotations, labels, unschedulable=True if needs_cordon else None)
 
 
+def deregister_change(node: Node, claim: str, at: datetime | None) -> NodeChange | None:
+    """Return the changes that take a Node out of its load balancers ``at`` a time, or (for None) put it back.
+
+    Return None if the Node has left the rotation of ``claim``, because nothing would then remove the label.
+    """
+    if not marked_for(node, claim):
+        return None
+    key = names.EXCLUDE_FROM_LOAD_BALANCERS
+    if at is None:
+        return NodeChange(labels={key: None} if node.excluded_by_us else {})
+    labels = {} if key in node.labels else {key: names.EXCLUDED_BY_US}
+    return NodeChange({names.DEREGISTERED_AT: format_timestamp(at)}, labels)
+
+
 def unprotect_change(node: Node) -> NodeChange | None:
     """Return the changes that remove noderotation's annotations, labels and cordon from a Node.
 
@@ -97,7 +117,11 @@ def unprotect_change(node: Node) -> NodeChange | None:
     annotations |= do_not_disrupt_change(node, wanted=False)
     if node.cordoned_by_us:
         annotations[names.CORDONED] = None
+    if node.deregistered_at is not None:
+        annotations[names.DEREGISTERED_AT] = None
     labels: dict[str, str | None] = {}
+    if node.excluded_by_us:
+        labels[names.EXCLUDE_FROM_LOAD_BALANCERS] = None
     if node.surge_for_label is not None:
         labels[names.SURGE_FOR] = None
     if node.avoided is not None:
@@ -107,14 +131,15 @@ def unprotect_change(node: Node) -> NodeChange | None:
 
 
 def part_of(change: NodeChange | None, keys: tuple[str, ...]) -> NodeChange | None:
-    """Return the part of an unprotecting change that concerns the annotations ``keys``, or None.
+    """Return the part of an unprotecting change that concerns ``keys``, or None.
 
-    The uncordon goes with the ``cordoned`` annotation. No label is changed, so the Node remains in
+    The uncordon goes with the ``cordoned`` annotation. The ``surge-for`` label stays, so the Node remains in
     Metacontroller's requests until the rest has been removed too.
     """
     if change is None or not change.annotations.keys() & keys:
         return None
     return NodeChange(
         {key: value for key, value in change.annotations.items() if key in keys},
+        {key: value for key, value in change.labels.items() if key in keys},
         unschedulable=change.unschedulable if names.CORDONED in keys else None,
     )

@@ -41,6 +41,7 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     record_delete_decision,
 )
+from hooks.rotation.steps.deregistration import skipped_wait_events
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
@@ -113,7 +114,11 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """Return the deletion of the old NodeClaim, preceded by Warnings about each Pod that it may harm."""
+    """Return the deletion of the old NodeClaim, preceded by Warnings about the harm that it may do."""
+    return (*skipped_wait_events(rotation), *_hazard_warnings(rotation), rotation.deletion())
+
+
+def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
     pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
     policy, lane = rotation.policy, rotation.lane
     # Of all hazards, a lasting one that refuses the eviction has the earliest last chance.
@@ -124,7 +129,7 @@ def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
         and not on_last_chance(policy, (earliest,), now)
     ):
         # No hazard can be overridden yet, and the delete guard refuses a harmful drain.
-        return (rotation.deletion(),)
+        return ()
     hazards = find_hazards(rotation.reader, safety, claim, now)
     if not safety.enforce and rotation.host is not None:
         hazards += filter(None, (daemon_hazard(rotation.reader, claim, rotation.host),))
@@ -132,12 +137,11 @@ def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     counted = hazards + jobs if safety.enforce else jobs
     last_chance = is_last_chance(policy, lane, claim, counted, now)
     if blocking_hazard(counted, policy, claim, now, last_chance=last_chance) is not None:
-        return (rotation.deletion(),)
+        return ()
     forced, tolerated = (hazards + jobs, []) if safety.enforce else (jobs, hazards)
     return (
         *forced_drain_events(pool, claim, forced, now, enforced=True),
         *forced_drain_events(pool, claim, tolerated, now, enforced=False),
-        rotation.deletion(),
     )
 
 

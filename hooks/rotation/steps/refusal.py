@@ -26,6 +26,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,
     DeleteRotatedClaim,
+    DeregisterNode,
     EmitEvent,
     PatchClaim,
     ProtectNode,
@@ -71,7 +72,7 @@ def is_essential(decision: Decision, write: Write) -> bool:
         return True
     return (
         decision.step in _ADVANCING_STEPS
-        and isinstance(write, PatchClaim | ProtectNode | DeleteRotatedClaim)
+        and isinstance(write, PatchClaim | ProtectNode | DeregisterNode | DeleteRotatedClaim)
         and write.claim == decision.claim
     )
 

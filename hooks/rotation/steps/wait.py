@@ -40,6 +40,7 @@ from hooks.rotation.state.annotations import (
 )
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
+from hooks.rotation.steps.deregistration import advance_deregistration
 from hooks.rotation.steps.placeholder import desired_placeholder, placeholder_creation_deadline
 from hooks.rotation.steps.pre_pull import PullProgress, advance_pre_pull
 from hooks.rotation.steps.protect import (
@@ -70,6 +71,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         return view.stop(placeholder.reason)
     has_host = placeholder.placeholder is not None and rejection is None
     pull = advance_pre_pull(rotation, settled=not writes) if has_host else PullProgress()
+    deregistration, deregistered_by = advance_deregistration(rotation)
     reason, detail = placeholder.reason, placeholder.detail
     if view.frozen and rotation.placeholder_is_running:
         # The placeholder Pod is running, so only the freeze blocks the drain.
@@ -82,6 +84,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         placeholder_creation_deadline(rotation),
         frozen_until,
         pull.ends_at,
+        deregistered_by,
         now + _poll_delay(rotation, reason, started_at) if detail else None,
         warning_starts_at(rotation, reason, started_at),
     )
@@ -95,7 +98,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         reason,
         detail,
         claim=claim.name,
-        writes=writes + pull.writes,
+        writes=writes + pull.writes + deregistration,
         placeholder=placeholder.placeholder,
         pre_pull_pod=pull.pod,
         resync_after=SHORT_RESYNC_DELAY
@@ -126,7 +129,7 @@ def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
     ready = (
         rotation.placeholder_is_running
         and not rotation.view.frozen
-        and rotation.not_ready_reason is None
+        and rotation.not_ready_reason in {None, Reason.DEREGISTERING}
     )
     cordon = ready or rotation.awaits_handover
     return protect(rotation, claim.node_name, cordon=cordon, avoid=AvoidReason.CANDIDATE.value)

@@ -66,6 +66,7 @@ def _settings(policy: Policy) -> Fields:
             "parallelism": policy.parallelism,
             "cordon": "AtOnce" if policy.cordon_at_once else "WhenReady",
             "readyTimeout": policy.ready_timeout,
+            "deregistrationDelay": policy.deregistration_delay,
             "cooldownAfter": policy.cooldown_after,
             "failurePause": policy.failure_pause,
             "retryBackoff": policy.retry_backoff,

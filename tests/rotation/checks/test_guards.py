@@ -100,6 +100,12 @@ class Live:
     ) -> tuple[Pod, ...]:
         return ()
 
+    def services(self, _namespace: str) -> tuple[()]:
+        return ()
+
+    def endpoint_nodes(self, _namespace: str, _service: str) -> frozenset[str]:
+        return frozenset()
+
     def autoscalers(self, _namespace: str) -> tuple[()]:
         return ()
 

@@ -85,6 +85,7 @@ PINNED = [
     "DaemonSetNotReady",
     "PrePulling",
     "PrePullFailed",
+    "Deregistering",
     "HostLeaving",
     "HostUnschedulable",
     "HostOfAnotherPool",

@@ -86,6 +86,7 @@ def test_the_codes_and_their_order_are_fixed() -> None:
         "DrainEstimateAboveTGP",
         "ProvisioningEstimateAboveReadyTimeout",
         "PrePullIneffective",
+        "DeregistrationIneffective",
         "ThroughputBelowArrival",
         "ThroughputBurstShortfall",
         "RotationSpansNextWindow",
@@ -886,3 +887,15 @@ def test_the_pre_pull_makes_a_surge_longer_and_its_nodes_due_earlier(
     assert before.age_threshold is not None
     assert after.age_threshold == before.age_threshold - span(minutes=longest)
     assert after.expected_rotation_time == before.expected_rotation_time + span(minutes=expected)
+
+
+@pytest.mark.parametrize("recreate", [False, True])
+def test_the_deregistration_counts_in_the_timetable_of_a_surge(*, recreate: bool) -> None:
+    plain = replace(WORKED, recreate=recreate)
+    delayed = replace(plain, deregistration_delay=timedelta(minutes=20))
+    before, after = (compute_schedule(each, POOL, NOW) for each in (plain, delayed))
+    added = timedelta(minutes=0 if recreate else 20)
+    assert after.max_rotation_time - before.max_rotation_time == added
+    assert after.expected_rotation_time - before.expected_rotation_time == added
+    assert (after.capacity == before.capacity) is recreate
+    assert ("DeregistrationIneffective" in codes(delayed)) is recreate

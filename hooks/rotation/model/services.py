@@ -1,0 +1,18 @@
+"""Defines the parts of a Service that decide whether a node can leave its load balancers."""
+
+from __future__ import annotations
+
+from hooks.rotation.model.selectors import Selector
+from hooks.values import value_class
+
+
+@value_class
+class Service:
+    """A Kubernetes Service, reduced to its selector and its external traffic policy."""
+
+    name: str
+    namespace: str
+    selector: Selector
+    """The Pods that can be endpoints. Without ``spec.selector``, any Pod can be one."""
+    local: bool
+    """Whether a load balancer reaches a Pod only through its own node (``externalTrafficPolicy: Local``)."""

@@ -1,0 +1,58 @@
+"""Takes the old node out of its load balancers, and puts it back if that becomes unsafe or pointless.
+
+When an attempt ends, the label is removed together with the cordon. See :mod:`hooks.rotation.steps.protect`.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from hooks import names
+from hooks.rotation.checks.deregistration import Deregistration, plan_deregistration
+from hooks.rotation.context import GovernedRotation
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import DeregisterNode, EmitEvent, Write
+from hooks.rotation.reports.events import attempt_event, event_about, event_name, with_period
+
+
+def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...], datetime | None]:
+    """Return the writes that take the old Node out or put it back, and the time at which the wait ends."""
+    claim, now, objection = rotation.claim, rotation.now, rotation.objection
+    node = rotation.view.node_named(claim.node_name)
+    is_out = node is not None and node.excluded_by_us
+    is_last_obstacle = objection is not None and objection.reason is Reason.DEREGISTERING
+    if not is_out and not is_last_obstacle:
+        return (), None
+    # Other objections, such as a workload that lacks a Pod for a moment, do not restart the wait.
+    paused = rotation.view.frozen or rotation.not_up_reason is not None
+    plan = Deregistration() if paused else _plan(rotation)
+    if plan.ends_at is None:
+        return (DeregisterNode(claim.node_name, claim.name, None),) if is_out else (), None
+    if not (plan.begins and is_last_obstacle):
+        return (), plan.ends_at
+    note = f"{plan.blocker} (surge.deregistrationDelay)."
+    # The Event comes before the label, because a sync that finds the label does not report it again.
+    return (
+        rotation.claim_precondition(),
+        attempt_event(rotation.pool, claim, names.DEREGISTRATION_STARTED, note, now),
+        DeregisterNode(claim.node_name, claim.name, now),
+    ), plan.ends_at
+
+
+def skipped_wait_events(rotation: GovernedRotation) -> tuple[EmitEvent, ...]:
+    """Return the Warning that precedes a drain for which the load balancers did not get the whole delay."""
+    plan = _plan(rotation) if rotation.is_surge else Deregistration()
+    if not plan.skipped:
+        return ()
+    pool, reason = rotation.pool, names.DEREGISTRATION_SKIPPED
+    note = with_period(
+        f"Node {rotation.claim.node_name} is drained without waiting for surge.deregistrationDelay, "
+        f"because {plan.skipped}"
+    )
+    if plan.unreadable:
+        return (event_about(pool, event_name(pool.uid, reason), reason, note, rotation.now),)
+    return (attempt_event(pool, rotation.claim, reason, note, rotation.now),)
+
+
+def _plan(rotation: GovernedRotation) -> Deregistration:
+    return plan_deregistration(rotation.reader, rotation.policy, rotation.claim, rotation.now)

@@ -1,0 +1,77 @@
+"""Tests whole rotations with ``surge.deregistrationDelay`` on the embedded cluster."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from datetime import datetime
+
+import pytest
+
+from hooks import names
+from simulator.cluster.controller import Pace
+from simulator.verdict.history import replay
+from simulator.verdict.queries import label
+from simulator.verdict.rotations import rotations
+from tests.scenarios.hard_pools import Pools, WithCommands
+from tests.scenarios.load_balancers import EXCLUDED, service, taken_out
+from tests.scenarios.policies import stamp
+
+MINUTE = 60
+DELAY = {"deregistrationDelay": "3m"}
+
+
+@pytest.fixture
+def stage() -> Iterator[Pools]:
+    with WithCommands("p", pace=Pace()) as made:
+        made.pool()
+        yield made
+
+
+@pytest.mark.parametrize("cordon", ["AtOnce", "WhenReady"])
+def test_the_load_balancer_gets_three_minutes_whatever_the_ready_timeout(
+    stage: Pools, cordon: str
+) -> None:
+    stage.app("web", "3")
+    stage.api.apply_objects(service("web", "Cluster", app="pa-web"))
+    stage.rotate(DELAY | {"readyTimeout": "2m", "cordon": cordon})
+    stage.pause(8 * MINUTE)
+    (rotation,), (labelled,) = rotations(stage.changes, "pa"), taken_out(stage.changes).values()
+    assert rotation.deleted is not None
+    assert 180 <= rotation.deleted.at - labelled.at <= 185
+    assert labelled.object["spec"]["unschedulable"]
+    assert len(stage.told("DeregistrationStarted")) == len(stage.told("RotationCompleted")) == 1
+
+
+def test_two_lanes_never_take_out_both_nodes_of_a_local_service(stage: Pools) -> None:
+    stage.app("blue", "3")
+    stage.app("green", "3")
+    stage.api.apply_objects(service("web", pool="pa"))
+    stage.rotate(DELAY | {"parallelism": 2}, safety={"workloadChecks": "Warn"})
+    stage.pause(12 * MINUTE)
+    assert len(stage.told("RotationCompleted")) == 2
+    assert taken_out(stage.changes)
+    for moment in replay(stage.changes):
+        out = [value for node in moment.world["Node"].values() if (value := label(node, EXCLUDED))]
+        assert len(out) <= 1 or "noderotation" not in out
+
+
+def test_status_and_plan_show_the_wait_and_the_uninstall_ends_it(stage: Pools) -> None:
+    stage.app("web", "3")
+    stage.rotate(DELAY)
+    stage.wait_until("the wait has begun", lambda: bool(taken_out(stage.changes)), 5 * MINUTE)
+    stage.pause(MINUTE)
+    now = f"--at={stamp(stage.now())}"
+    (pool,) = json.loads(stage.command("status", "--output=json", now).output)["pools"]
+    (rotation,) = pool["rotations"]
+    assert (pool["reason"], rotation["boundSeconds"]) == ("Deregistering", 8 * MINUTE)
+    left = datetime.fromisoformat(rotation["deregisteringUntil"]) - stage.now()
+    assert 115 <= left.total_seconds() <= 121
+    assert "deregistrationDelay ends in 2m" in " ".join(stage.command("status", now).output.split())
+    planned = json.loads(stage.command("plan", "--output=json", now).output)["rotations"][0]
+    assert planned["drainStart"] == rotation["deregisteringUntil"]
+    assert "first waits 3m for load balancers" in " ".join(stage.command("plan").output.split())
+
+    stage.api.delete("DecoratorController", names.DECORATOR_CONTROLLER)
+    assert stage.command("sweep").status == 0
+    assert "noderotation" not in json.dumps(stage.api.find("Node"))
