@@ -7,6 +7,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: rotationpolicies.noderotation.io
+  # Deleting a CRD deletes all its objects, so Flux and Argo CD must keep it.
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: noderotation.io
   scope: Cluster

@@ -261,3 +261,15 @@ def test_metacontroller_may_read_all_secrets_and_namespaces_of_the_cluster() -> 
     granted = rights(objects_of(MANIFESTS / "overlays" / "metacontroller-rights"))
     for resource in ("secrets", "namespaces"):
         assert "watch" in granted["cluster", "noderotation-metacontroller", "", resource]
+
+
+def test_flux_and_argo_cd_keep_the_crds_and_their_objects() -> None:
+    crds = [thing for thing in ALL if thing["kind"] == "CustomResourceDefinition"]
+    assert len(crds) == 3
+    for crd in crds:
+        assert crd["metadata"].get("annotations") == {
+            "kustomize.toolkit.fluxcd.io/prune": "disabled",
+            "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+        }
+        # The namespace is pruned, and would take namespaced objects with it.
+        assert crd["spec"]["scope"] == "Cluster"

@@ -54,7 +54,7 @@ def test_it_has_the_objects_of_the_manifests(
     # What those who use kustomize do by hand.
     assert len(base64.b64decode(found.pop("Secret/noderotation-hook-token")["data"]["token"])) == 64
     for crd in (found[f"CustomResourceDefinition/{plural}.noderotation.io"] for plural in CRDS):
-        assert crd["metadata"].pop("annotations") == {"helm.sh/resource-policy": "keep"}
+        assert crd["metadata"]["annotations"].pop("helm.sh/resource-policy") == "keep"
     for name in (HOOKS, EVICTION) if "drain" in values else ():
         pod = found[f"Deployment/{name}"]["spec"]["template"]
         assert list(pod["metadata"].pop("annotations")) == ["checksum/drain"]
