@@ -25,7 +25,8 @@ from kubernetes.client.rest import RESTClientObject
 from urllib3.exceptions import HTTPError, ReadTimeoutError
 
 from hooks.cluster.credentials import Authorization, ClusterAccess
-from hooks.cluster.errors import Conflict, ListExpired, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import Conflict, ListExpired, NotConfigured, OutOfTime, Refused, Unavailable
+from hooks.cluster.impersonation import IMPERSONATE_USER, Headers
 from hooks.cluster.patches import failed_test
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json, error_of, json_object
@@ -65,6 +66,7 @@ class Connection:
     accept: str = JSON
     count: Callable[[str, Resource], AbstractContextManager[None]] = lambda *_: nullcontext()
     """Takes a verb and a resource, and counts the enclosed API call in the metrics of a server."""
+    impersonation: Headers = ()
 
     def accepting(self, media_types: str) -> Connection:
         """Return a copy of this Connection that asks for another form of the objects, such as metadata."""
@@ -197,9 +199,13 @@ class Connection:
         return json_object(response.body)
 
     def _send(self, request: Request, *, repeated: bool = False) -> Response:
-        authorization = self.authorization()
-        if authorization:
-            request = replace(request, headers={**request.headers, "Authorization": authorization})
+        headers = urllib3.HTTPHeaderDict(request.headers)
+        if authorization := self.authorization():
+            headers["Authorization"] = authorization
+        # As in client-go, a request that names its own user gets none of the kubeconfig's `as` fields.
+        if IMPERSONATE_USER not in headers:
+            headers.extend(self.impersonation)
+        request = replace(request, headers=headers)
         remaining = self.deadline - self.clock()
         if remaining <= 0:
             raise OutOfTime(
@@ -229,7 +235,15 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
     make_client: Callable[..., RESTClientObject] = RESTClientObject
     pool = make_client(configuration).pool_manager
     verify_like_kubectl(pool)
-    return Connection(configuration.host.rstrip("/"), pool, access.authorization, clock)
+    host, headers = configuration.host.rstrip("/"), access.impersonation
+    # Without a TLS tunnel, urllib3 joins repeated headers for a proxy, which would name another group.
+    is_forwarded = isinstance(pool, urllib3.ProxyManager) and not host.startswith("https:")
+    if is_forwarded and len(dict(headers)) < len(headers):
+        raise NotConfigured(
+            f"cannot impersonate several groups or extra values at {host} through a proxy. Use an"
+            " https:// address"
+        )
+    return Connection(host, pool, access.authorization, clock, impersonation=headers)
 
 
 def _key_of(item: Json) -> tuple[object, object]:

@@ -21,6 +21,7 @@ from kubernetes.config.incluster_config import InClusterConfigLoader
 from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 
 from hooks.cluster.errors import NotConfigured
+from hooks.cluster.impersonation import Headers, impersonation_headers
 from hooks.values import value_class
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -44,6 +45,7 @@ class ClusterAccess:
 
     configuration: Configuration
     authorization: Authorization
+    impersonation: Headers = ()
 
 
 class TokenFile:
@@ -130,29 +132,69 @@ def _from_service_account(env: Mapping[str, str], service_account: Path) -> Clus
 
 
 def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
-    merged = _kubeconfig_merger(files).config
+    merger = _kubeconfig_merger(files)
+    merged = merger.config
     if merged is None:
         raise NotConfigured(f"there is no kubeconfig at {files}")
-    configuration = Configuration()
+    # kubectl uses the first file's current context. The client library would use the last file's.
+    current = (file.get("current-context") for file in merger.config_files.values())
+    context = context or next(filter(None, current), None)
     loader = _kubeconfig_loader(config_dict=merged, active_context=context, config_base_path=None)
+    selected = loader.current_context["context"]
+    entry = merged["clusters"].get_with_name(selected["cluster"])
+    cluster = _normalize(entry.safe_get("cluster"), entry.path)
+    _check_trust(cluster)
+    user: Mapping[str, Any] = {}
+    if selected.get("user"):
+        entry = merged["users"].get_with_name(selected["user"])
+        user = _normalize(entry.safe_get("user") or {}, entry.path)
+    impersonation = impersonation_headers(user)
+    configuration = Configuration()
     loader.load_and_set(configuration)
-    selected_context = loader.current_context["context"]
-    cluster = merged["clusters"].get_with_name(selected_context["cluster"])["cluster"]
-    if not cluster.safe_get("proxy-url"):
+    if "proxy-url" not in cluster:
         _skip_proxy_for_loopback(configuration)
-    if not selected_context.get("user"):
-        return ClusterAccess(configuration, lambda: None)
-    entry = merged["users"].get_with_name(selected_context["user"])
-    user: Mapping[str, Any] = entry.safe_get("user") or {}
-    if user.get("tokenFile"):
-        # A relative path is resolved against the directory of the kubeconfig file that contains it.
-        base = Path(entry.path).resolve().parent
-        return ClusterAccess(configuration, TokenFile(base / user["tokenFile"]))
+    return ClusterAccess(configuration, _authorization_of(user, configuration), impersonation)
+
+
+def _normalize(fields: dict[str, Any], file: str) -> dict[str, Any]:
+    """Change a cluster or user in place, so that the client library reads it like kubectl, and return it.
+
+    An empty field counts as missing, and a path is relative to the ``file`` that contains it.
+    """
+    for key, value in tuple(fields.items()):
+        if value is None or value == "":
+            del fields[key]
+        elif key in {"tokenFile", "client-certificate", "client-key"}:
+            fields[key] = str(Path(file).absolute().parent / value)
+    return fields
+
+
+def _check_trust(cluster: Mapping[str, Any]) -> None:
+    """Raise ValueError where kubectl refuses a cluster, and the client library would not verify it."""
+    insecure = cluster.get("insecure-skip-tls-verify", False)
+    if insecure is not True and insecure is not False:
+        raise ValueError(
+            f"`insecure-skip-tls-verify` has the value {insecure!r}. Write true or false, without quotes"
+        )
+    if insecure and cluster.keys() & {"certificate-authority", "certificate-authority-data"}:
+        raise ValueError(
+            "the cluster has both a CA and `insecure-skip-tls-verify: true`. Remove one of them"
+        )
+
+
+def _authorization_of(user: Mapping[str, Any], configuration: Configuration) -> Authorization:
+    if "tokenFile" in user:
+        return TokenFile(Path(user["tokenFile"]))
     if user.get("exec") and not (configuration.api_key or configuration.cert_file):
         raise NotConfigured(
             f"the credential plugin {user['exec'].get('command')} returned no credentials"
         )
-    return ClusterAccess(configuration, lambda: _authorization_header(configuration))
+    if user.get("auth-provider") and not configuration.api_key:
+        raise NotConfigured(
+            f"the auth-provider {user['auth-provider'].get('name')} returned no credentials. Use a"
+            " credential plugin (`exec`) instead"
+        )
+    return lambda: _authorization_header(configuration)
 
 
 def _authorization_header(configuration: Configuration) -> str | None:

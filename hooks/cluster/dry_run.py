@@ -12,6 +12,7 @@ from typing import Final
 
 from hooks.cluster.connection import JSON, JSON_PATCH, NO_QUERY, OK, Connection
 from hooks.cluster.errors import ClusterError
+from hooks.cluster.impersonation import IMPERSONATE_USER
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.responses import Json, error_of, json_object
 from hooks.cluster.transport import Request, Response
@@ -91,7 +92,7 @@ class DryRunClient:
             body = {**body, "dryRun": [_DRY_RUN]}
         headers = {"Accept": JSON, "Content-Type": JSON_PATCH if method == "PATCH" else JSON}
         if as_user:
-            headers["Impersonate-User"] = as_user
+            headers[IMPERSONATE_USER] = as_user
         response = self._send(
             method, f"{path}?dryRun={_DRY_RUN}", headers, json.dumps(body).encode()
         )

@@ -17,6 +17,7 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
+from urllib3 import HTTPHeaderDict
 import jsonpointer
 from typing_extensions import override
 
@@ -258,7 +259,7 @@ def _handler(standin: StandIn) -> type[BaseHTTPRequestHandler]:
                 self.command,
                 url.path,
                 dict(parse_qsl(url.query)),
-                dict(self.headers.items()),
+                HTTPHeaderDict(self.headers.items()),
                 json.loads(raw) if raw else None,
             )
             self._reply(standin.answer(seen))

@@ -200,3 +200,52 @@ def test_a_proxy_of_the_environment_is_not_asked_for_this_machine(
     monkeypatch.delenv("no_proxy", raising=False)
     found = find_access(kubeconfig(tmp_path, url, {"token": "t"}, cluster=cluster))
     assert found.configuration.proxy == proxy
+
+
+def write(path: Path, content: object) -> str:
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(yaml.safe_dump(content))
+    return str(path)
+
+
+def test_the_first_file_with_a_current_context_selects_it(tmp_path: Path) -> None:
+    other = {
+        "current-context": "admin",
+        "contexts": [{"name": "admin", "context": {"cluster": "test", "user": "admin"}}],
+        "users": [{"name": "admin", "user": {"token": "admin"}}],
+    }
+    files = (
+        write(tmp_path / "unset", {"current-context": ""}),
+        kubeconfig(tmp_path, URL, {"token": "viewer"}),
+        write(tmp_path / "other", other),
+    )
+    assert find_access(environ={"KUBECONFIG": ":".join(files)}).authorization() == "Bearer viewer"
+
+
+def test_certificates_are_found_beside_the_file_that_names_them(tmp_path: Path) -> None:
+    user = {"client-certificate": "pem", "client-certificate-data": "", "client-key": "pem"}
+    cluster = {"certificate-authority": "pem", "certificate-authority-data": ""}
+    files = (
+        write(tmp_path / "own" / "config", {"users": [{"name": "test", "user": user}]}),
+        kubeconfig(tmp_path, URL, {}, cluster=cluster),
+    )
+    own, shared = tmp_path / "own" / "pem", tmp_path / "pem"
+    own.touch()
+    shared.touch()
+    found = find_access(environ={"KUBECONFIG": ":".join(files)}).configuration
+    assert (found.cert_file, found.key_file, found.ssl_ca_cert) == (str(own), str(own), str(shared))
+
+
+@pytest.mark.parametrize(
+    ("user", "cluster", "message"),
+    [
+        ({}, {"insecure-skip-tls-verify": "false"}, "has the value 'false'"),
+        ({}, {"insecure-skip-tls-verify": True, "certificate-authority-data": "eA=="}, "both"),
+        ({"auth-provider": {"name": "azure"}}, {}, "auth-provider azure returned no credentials"),
+    ],
+)
+def test_a_field_for_identity_or_trust_is_never_ignored(
+    tmp_path: Path, user: dict[str, object], cluster: dict[str, object], message: str
+) -> None:
+    with pytest.raises(NotConfigured, match=message):
+        find_access(kubeconfig(tmp_path, URL, user, cluster=cluster))

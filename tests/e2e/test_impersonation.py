@@ -1,0 +1,32 @@
+"""A kubeconfig that impersonates a user, on the real API server."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+import yaml
+
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.errors import Refused
+from tests.cluster.test_impersonation import FIELDS
+from tests.e2e.control_plane import ControlPlane
+
+
+def test_the_api_server_sees_the_same_user_as_with_kubectl(
+    plane: ControlPlane, tmp_path: Path
+) -> None:
+    config = yaml.safe_load(plane.kubeconfig.read_text())
+    config["users"][0]["user"] |= FIELDS
+    path = tmp_path / "config"
+    path.write_text(yaml.safe_dump(config))
+    expected = json.loads(plane.api.kubectl("auth", "whoami", f"--kubeconfig={path}", "-o=json"))
+    assert expected["status"]["userInfo"]["extra"] == FIELDS["as-user-extra"]
+
+    review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+    with AdminClient(str(path)) as client:
+        seen = client.connection.create("/apis/authentication.k8s.io/v1/selfsubjectreviews", review)
+        assert seen["status"] == expected["status"]
+        with pytest.raises(Refused, match=f'User "{FIELDS["as"]}" cannot list'):
+            client.list_nodepools()
