@@ -54,6 +54,7 @@ RIGHTS = {
         "delete",
     ],
     (SYSTEM, HOOKS, "", "pods"): ["get", "delete"],
+    (SYSTEM, HOOKS, "events.k8s.io", "events"): ["list"],
     ("default", EVENTS, "events.k8s.io", "events"): ["create", "list"],
 }
 

@@ -187,6 +187,11 @@ class Fleet:
         del namespace, service
         return frozenset()
 
+    def pod_events(self, uid: str) -> tuple[str, ...]:
+        """Return nothing, because a forecast does not read Events."""
+        del uid
+        return ()
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         """Return, for each DaemonSet, the Pod that the DaemonSet would create on a node."""
         return self.daemons

@@ -25,7 +25,14 @@ from kubernetes.client.rest import RESTClientObject
 from urllib3.exceptions import HTTPError, ReadTimeoutError
 
 from hooks.cluster.credentials import Authorization, ClusterAccess
-from hooks.cluster.errors import Conflict, ListExpired, NotConfigured, OutOfTime, Refused, Unavailable
+from hooks.cluster.errors import (
+    Conflict,
+    ListExpired,
+    NotConfigured,
+    OutOfTime,
+    Refused,
+    Unavailable,
+)
 from hooks.cluster.impersonation import IMPERSONATE_USER, Headers
 from hooks.cluster.patches import failed_test
 from hooks.cluster.resources import Resource

@@ -138,6 +138,12 @@ class ApiReader:
         rejections = filter(None, map(parse_rejection, events))
         return max((found for found in rejections if found[0] >= since), default=(since, ""))[1]
 
+    def pod_events(self, uid: str) -> tuple[str, ...]:
+        """Return the messages of the Events about a Pod in noderotation's namespace."""
+        fields = f"regarding.uid={escape_field_value(uid)}"
+        events = self.api.list_all(resources.EVENTS, fields, LIST_LIMIT, namespace=self.namespace)
+        return tuple(str(event.get("note")) for event in events)
+
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
         resource = _CONTROLLERS.get(kind)

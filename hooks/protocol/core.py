@@ -151,6 +151,7 @@ def node_from(shape: NodeShape) -> Node:
         if allocatable is None
         else parse_quantities(allocatable, "status.allocatable"),
         deregistered_at=parse_timestamp(annotations.get("deregistered_at")),
+        kubelet_version=(status.get("nodeInfo") or {}).get("kubeletVersion") or "",
         closed_at=parse_timestamp(annotations.get("closed_at")),
         created=parse_timestamp(meta.get("creationTimestamp")),
         ready_since=transition_time(status.get("conditions"), READY),

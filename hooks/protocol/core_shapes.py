@@ -58,9 +58,16 @@ class NodeSpec(TypedDict, total=False):
     taints: list[TaintShape] | None
 
 
+class NodeInfo(TypedDict, total=False):
+    """The ``status.nodeInfo`` of a Node."""
+
+    kubeletVersion: str | None
+
+
 class NodeStatus(TypedDict, total=False):
     """The ``status`` of a Node."""
 
+    nodeInfo: NodeInfo | None
     allocatable: Quantities | None
     conditions: list[ConditionDetail] | None
 

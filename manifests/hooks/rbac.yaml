@@ -153,6 +153,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, delete]
+  # A kubelet without image volumes reports that only in an Event about the pre-pull Pod.
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

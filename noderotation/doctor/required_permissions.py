@@ -53,6 +53,7 @@ HOOK_SERVER: Final = (
     *_rule("get list patch", "", "nodes"),
     *_rule("list", "", "pods"),
     *_rule("get delete", "", "pods", names.NAMESPACE),
+    *_rule("list", "events.k8s.io", "events", names.NAMESPACE),
     *_rule("list", "policy", "poddisruptionbudgets"),
     *_rule("list", "autoscaling", "horizontalpodautoscalers"),
     *_rule("list", "", "services"),

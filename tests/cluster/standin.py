@@ -17,9 +17,9 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
 
 import jsonpatch
-from urllib3 import HTTPHeaderDict
 import jsonpointer
 from typing_extensions import override
+from urllib3 import HTTPHeaderDict
 
 from simulator.cluster.store.kinds import PODS
 from simulator.cluster.store.queryselectors import matcher_from

@@ -54,6 +54,10 @@ UNUSED: Mapping[Right, str] = {
         "delete", "noderotation.io", resource
     ): "no scenario outlasts the retention of the history"
     for resource in ("rotationrecords", "nodeinventories")
+} | {
+    Right("list", "events.k8s.io", "events", "node-rotation-system"): (
+        "only the real kubelets of tests/node leave a pre-pull Pod in ContainerCreating"
+    )
 }
 """The rights that no scenario uses, each with the reason why it is granted all the same."""
 

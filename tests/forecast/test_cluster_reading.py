@@ -238,6 +238,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "pools",
         "placeholder",
         "placeholder_rejection",
+        "pod_events",
         "daemon_set",
         "daemon_sets",
         "is_rolled",

@@ -8,18 +8,24 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from simulator.verdict.queries import label
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.processes import Child
 from tests.node import layout, needs
 
 UNSHARE = "unshare --mount --pid --uts --ipc --propagation=private --kill-child"
+OLD_KUBELET = os.environ.get("OLD_KUBELET")
+"""A kubelet of version 1.33 or 1.34. Version 1.36 cannot turn image volumes off."""
+OLD_POOL = "old-kubelets"
+"""The NodePool whose nodes run that kubelet."""
 KUBELET: Object = {
     "apiVersion": "kubelet.config.k8s.io/v1beta1",
     "kind": "KubeletConfiguration",
@@ -86,15 +92,17 @@ class Machines:
                 done.result()
 
     def _follow(self) -> None:
-        nodes = {node["metadata"]["name"] for node in self._plane.api.find("Node")}
-        for name in self._running.keys() - nodes:
+        nodes = {node["metadata"]["name"]: node for node in self._plane.api.find("Node")}
+        for name in self._running.keys() - nodes.keys():
             self._running.pop(name).kill()
-        for name in nodes - self._running.keys():
-            self._running[name] = self._start(name)
+        for name in nodes.keys() - self._running.keys():
+            is_old = label(nodes[name], "pool") == OLD_POOL
+            kubelet = Path(OLD_KUBELET) if OLD_KUBELET and is_old else self._kubelet
+            self._running[name] = self._start(name, kubelet)
         for machine in self._running.values():
             machine.require_running()
 
-    def _start(self, node: str) -> Child:
+    def _start(self, node: str, kubelet: Path) -> Child:
         folder = layout.folder() / "machines" / node
         (folder / "cni").mkdir(parents=True)
         (folder / "cni" / "pods.conflist").write_text(json.dumps(_network(next(self._numbers))))
@@ -104,7 +112,7 @@ class Machines:
         )
         command = (
             *UNSHARE.split(),
-            *("sh", layout.HERE / "machine.sh", folder, needs.containerd(), self._kubelet),
+            *("sh", layout.HERE / "machine.sh", folder, needs.containerd(), kubelet),
             f"--config={folder / 'kubelet.json'}",
             f"--kubeconfig={self._plane.kubeconfig}",
             f"--hostname-override={node}",

@@ -45,7 +45,7 @@ class Pool:
 
     def create(self, *images: str, **pod_spec: object) -> Start:
         """Create the NodePool and a Pod with a container for each image, and wait until it is Ready."""
-        deployment = lodgers(self.name, "app", "100m", 1, **pod_spec)
+        deployment = lodgers(self.name, "app", f"{100 // len(images)}m", 1, **pod_spec)
         spec = deployment["spec"]["template"]["spec"]
         spec["containers"] = [
             spec["containers"][0] | {"name": f"work-{number}", "image": image}
@@ -106,6 +106,14 @@ class Pool:
                 and one.object["reason"] == reason
                 and one.object["involvedObject"]["name"].startswith(about or self.name)
             ),
+        ).object
+
+    def pre_pull_result(self) -> Object:
+        """Wait for the Event with which the pre-pull ends."""
+        ends = {names.PRE_PULL_COMPLETED, names.PRE_PULL_FAILED, names.PRE_PULL_UNAVAILABLE}
+        return self.wait_for(
+            "the pre-pull has ended",
+            lambda one: one.kind == "Event" and one.object["reason"] in ends,
         ).object
 
     def wait_for(self, what: str, holds: Callable[[Change], bool]) -> Change:

@@ -73,11 +73,34 @@ class Registry:
         manifest = {"schemaVersion": 2, "mediaType": MANIFEST, "config": config, "layers": [layer]}
         self._push_manifest(name, manifest)
 
+    def push_variants(self, name: str, count: int) -> list[str]:
+        """Push ``count`` images that share the sleeper's layer, and return their ``latest`` tags."""
+        self.push_sleeper(name)
+        manifest = _call("GET", f"{self._url(name)}/manifests/1").json()
+        settings = _call("GET", f"{self._url(name)}/blobs/{manifest['config']['digest']}").json()
+        variants = [f"{name}-{number:02}" for number in range(count)]
+        for variant in variants:
+            mount = f"mount={manifest['layers'][0]['digest']}&from={name}"
+            _call("POST", f"{self._url(variant)}/blobs/uploads/?{mount}")
+            content = json.dumps(settings | {"author": variant}).encode()
+            manifest["config"] |= self._push_blob(variant, content)
+            _call("PUT", f"{self._url(variant)}/manifests/latest", json.dumps(manifest).encode())
+        return [f"{self.fast}/{variant}:latest" for variant in variants]
+
     def delete(self, name: str) -> None:
         """Delete ``name:1``, as a registry's retention policy would."""
         manifests = f"{self._url(name)}/manifests"
         digest = _call("HEAD", f"{manifests}/1").headers["Docker-Content-Digest"]
         _call("DELETE", f"{manifests}/{digest}")
+
+    @contextmanager
+    def without(self, name: str) -> Iterator[None]:
+        """Remove ``name:latest`` until the end of ``with``."""
+        manifests = f"{self._url(name)}/manifests"
+        manifest = _call("GET", f"{manifests}/latest")
+        _call("DELETE", f"{manifests}/{manifest.headers['Docker-Content-Digest']}")
+        yield
+        _call("PUT", f"{manifests}/latest", manifest.content)
 
     def pull_secret(self, name: str, namespace: str) -> Object:
         """Return a Secret with the password of the private address."""

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from statistics import median
 
+import pytest
+
 from hooks import names
 from simulator.verdict.queries import is_leaving, is_ready
 from tests.e2e.api import Object
 from tests.manifest_files import SYSTEM
+from tests.node.machines import OLD_KUBELET, OLD_POOL
 from tests.node.pool import Pool, Start
 from tests.node.registry import MEGABYTE, RATE, Registry
 from tests.node.starts import Starts
@@ -160,3 +163,51 @@ def test_without_a_secret_in_the_policy_the_warning_for_a_private_image_asks_for
     after = pool.next_start()
     assert after.node != before.node
     assert downloaded(pool, after)
+
+
+@pytest.mark.skipif(not OLD_KUBELET, reason="OLD_KUBELET does not name a kubelet 1.33 or 1.34")
+def test_with_a_kubelet_without_image_volumes_the_rotation_continues(
+    pool: Pool, registry: Registry
+) -> None:
+    pool.name = OLD_POOL
+    registry.push_sleeper("plain")
+    before = pool.create(f"{registry.fast}/plain:1")
+
+    pool.rotate(prePull={"enabled": True, "failurePolicy": "Fail", "timeout": "1m"})
+    print("\nFailedMount:", pool.event("FailedMount", about=names.PRE_PULL_PREFIX)["message"])
+    result = pool.pre_pull_result()
+    print(f"{result['reason']}: {result['message']}")
+    assert result["reason"] == names.PRE_PULL_UNAVAILABLE
+    assert "no volume plugin matched" in result["message"]
+    assert pool.next_start().node != before.node
+
+
+def test_forty_images_are_pulled_within_the_kubelets_default_limits(
+    pool: Pool, registry: Registry
+) -> None:
+    images = registry.push_variants("many", 40)
+    pool.create(*images)
+
+    # On a busy machine, downloads are too slow to reach the limit. One failed pull makes the kubelet try
+    # all volumes again, which is fast because it has their layers.
+    with registry.without("many-39"):
+        pool.rotate(prePull={"enabled": True, "failurePolicy": "Fail", "timeout": "3m"})
+        pool.wait_for(
+            "the pull of the last image has failed",
+            lambda one: (
+                one.name.startswith(names.PRE_PULL_PREFIX)
+                and images[-1] in str(one.object.get("spec"))
+                and "ErrImagePull" in str(one.object.get("status"))
+            ),
+        )
+    result = pool.pre_pull_result()
+    pods = {pod["metadata"]["uid"]: pod for pod in pre_pull_pods(pool)}
+    throttled = {
+        pod["metadata"]["uid"] for pod in pre_pull_pods(pool) if "QPS" in str(pod["status"])
+    }
+    print(f"\n{result['message']} Pre-pull Pods: {len(pods)}, throttled: {len(throttled)}")
+    assert result["reason"] == names.PRE_PULL_COMPLETED
+    volumes = [volume["image"] for pod in pods.values() for volume in pod["spec"]["volumes"]]
+    assert {(one["reference"], one["pullPolicy"]) for one in volumes} == {
+        (image, "Always") for image in images
+    }

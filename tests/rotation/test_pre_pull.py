@@ -135,11 +135,19 @@ def test_invalid_names_are_skipped_and_reported(others: tuple[str, ...]) -> None
     ]
 
 
-@pytest.mark.parametrize(("count", "pods", "skipped"), [(249, 1, 0), (1100, 4, 1)])
+@pytest.mark.parametrize(
+    ("count", "batch", "pods", "skipped"), [(16, {}, 3, 0), (1100, {"batch": 256}, 5, 1)]
+)
 def test_many_images_are_pulled_by_pods_of_a_limited_size(
-    count: int, pods: int, skipped: int
+    count: int, batch: Json, pods: int, skipped: int
 ) -> None:
     run = begin(having(strict(), pod_with("many", *(f"app-{index}" for index in range(count)))))
+    until(run, is_pulling)
+    assert len(volumes(run.cluster)) == 8
+    # A larger batch in the record spares this test 128 Pods.
+    claim = run.cluster.objects[CLAIM]["old"]
+    claim["metadata"]["annotations"][names.PRE_PULL] = json.dumps(record(run.cluster) | batch)
+    run.cluster.touch(claim)
     assert pods_created(run) == pods
     assert len(record(run.cluster)["pulled"]) == min(count + 1, 1024)
     assert len(json.dumps(record(run.cluster))) < 17_000

@@ -4,9 +4,16 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from hooks.values import value_class
+
+BATCH_SIZE: Final = 8
+"""The most images in one pre-pull Pod. Further images are pulled by the next Pod.
+
+The kubelet starts a Pod only if one try gets all its image volumes, and each try pulls every ``Always``
+volume again. By default, the kubelet refuses more than 10 pulls in quick succession (``registryBurst``).
+"""
 
 
 @value_class
@@ -39,6 +46,11 @@ class PullStatus:
     """``Running``, or the reason why the container is waiting, or the reason why the Pod has failed."""
     message: str = ""
 
+    @property
+    def throttled(self) -> bool:
+        """Whether the kubelet's own rate limit has refused a pull, which says nothing about the image."""
+        return "pull QPS exceeded" in self.message
+
 
 class PullProblem(StrEnum):
     """Why a pre-pull ended before it had pulled every image."""
@@ -67,3 +79,7 @@ class PullRecord:
     problem: PullProblem | None = None
     detail: str = ""
     """The description of ``problem``, which names the image and quotes the kubelet."""
+    batch: int = BATCH_SIZE
+    """The number of images for the next Pod, which shrinks if the kubelet keeps throttling the pulls."""
+    deferred: tuple[str, ...] = ()
+    """The hashes of the images that are pulled last, because their Pod has reported an error."""

@@ -133,6 +133,7 @@ class Node:
     taints: tuple[Taint, ...] = ()
     allocatable: Resources | None = None
     created: ParsedTime = None
+    kubelet_version: str = ""
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
     closed_at: ParsedTime = None

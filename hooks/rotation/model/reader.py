@@ -76,6 +76,9 @@ class Reader(Protocol):
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or ""."""
 
+    def pod_events(self, uid: str) -> tuple[str, ...]:
+        """Return the messages of the Events about a Pod in noderotation's namespace."""
+
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Return the named Deployment, ReplicaSet, StatefulSet or Job, or None if it does not exist."""
 
@@ -149,6 +152,7 @@ class CachingReader:
         self.services = _cached(reader.services)
         self.endpoint_nodes = _cached(reader.endpoint_nodes)
         self.placeholder_rejection = reader.placeholder_rejection
+        self.pod_events = reader.pod_events
         self.controller = _cached(reader.controller)
         self.active_pods = _cached(reader.active_pods)
         self.daemon_set = _cached(reader.daemon_set)

@@ -62,6 +62,11 @@ def timed_out(
     """Return the description of a pre-pull that ran out of time. ``early`` means that the node expires."""
     limit = f"within {format_go_duration(settings.timeout)} (spec.prePull.timeout)"
     ended = f"The pre-pull did not finish {'before the node had to be drained' if early else limit}"
+    if status is not None and status.throttled:
+        return (
+            f"{ended}. The kubelet is limiting the rate of its pulls. Raise the timeout, or the"
+            " kubelet's registryPullQPS and registryBurst"
+        )
     if status is not None and status.reason in PULL_ERRORS:
         return f"{ended}. {pull_failed(missing, status)}"
     listed = join_for_event([image.reference[:_MAX_NAME] for image in missing.values()])
@@ -78,6 +83,14 @@ def kubelet_cannot_mount(status: PullStatus) -> str:
     return (
         f"The new node cannot set up the pre-pull Pod. {_quote(status)}. Check that the kubelet has"
         " the ImageVolume feature gate"
+    )
+
+
+def kubelet_too_old(version: str) -> str:
+    """Return the description of an old kubelet that has reported nothing about the pre-pull Pod."""
+    return (
+        f"The new node has not reported any pull, and its kubelet {version[:_MAX_NAME]} has no image"
+        " volumes by default. Enable the ImageVolume feature gate, or upgrade the kubelet"
     )
 
 

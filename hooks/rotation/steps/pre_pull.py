@@ -17,7 +17,7 @@ from hooks.rotation.checks.pre_pull import current_pull, is_pull_over, missing_i
 from hooks.rotation.context import GovernedRotation, kept_pre_pull_pod
 from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.images import PrePull, PullProblem, PullRecord, PullStatus
+from hooks.rotation.model.images import BATCH_SIZE, PrePull, PullProblem, PullRecord, PullStatus
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ReadError
@@ -51,6 +51,10 @@ _REFUSAL: Final = re.compile(
 """The words with which a registry refuses an image. Any other error may pass, and is retried."""
 _RETRY_TIME: Final = timedelta(minutes=1)
 """How long even a refused image is retried. The kubelet tries three times within a minute."""
+_THROTTLE_TIME: Final = timedelta(seconds=30)
+"""How long a throttled Pod is kept. The kubelet's second try, after 10 seconds, normally succeeds."""
+_OLD_KUBELET: Final = re.compile(r"v1\.([12]\d|3[0-4])\.")
+"""The versions before 1.35, which have no image volumes by default."""
 
 
 @value_class
@@ -139,7 +143,8 @@ class _Pull:
             record = replace(record, requested=None)
         if status is not None and status.reason in _PULLED:
             pulled = {*record.pulled, *images_in(status)} & self._images.wanted.keys()
-            record = replace(record, pulled=tuple(sorted(pulled)))
+            deferred = tuple(key for key in record.deferred if key not in pulled)
+            record = replace(record, pulled=tuple(sorted(pulled)), deferred=deferred)
         missing = missing_images(self._images, record)
         if not missing:
             return replace(record, requested=None, complete=True), None
@@ -151,7 +156,31 @@ class _Pull:
             return replace(record, requested=None, problem=problem[0], detail=problem[1]), None
         if pod is None:
             return replace(record, requested=record.requested or self._now), self._build(record)
-        return record, None if status is None else kept_pre_pull_pod(self._rotation.view.obs)
+        if status is None:
+            return record, None
+        regrouped = self._regroup(record, pod, status)
+        if regrouped is not None:
+            return regrouped, None
+        return record, kept_pre_pull_pod(self._rotation.view.obs)
+
+    def _regroup(self, record: PullRecord, pod: Pod, status: PullStatus) -> PullRecord | None:
+        """Return the record for replacing a stuck Pod by one with other images, or None to keep the Pod."""
+        keys = images_in(status)
+        if status.throttled and len(keys) > 1 and self._age(record, pod) >= _THROTTLE_TIME:
+            return replace(record, batch=min(len(keys) // 2, BATCH_SIZE))
+        if self._can_defer(record, status):
+            return replace(record, deferred=tuple(sorted({*record.deferred, *keys})))
+        return None
+
+    def _can_defer(self, record: PullRecord, status: PullStatus) -> bool:
+        """Return whether a failing Pod blocks untried images of a node that will be drained anyway."""
+        if self._settings.required or status.throttled or status.reason not in reports.PULL_ERRORS:
+            return False
+        tried = {*record.deferred, *images_in(status)}
+        return not missing_images(self._images, record).keys() <= tried
+
+    def _age(self, record: PullRecord, pod: Pod) -> timedelta:
+        return self._now - (pod.created if isinstance(pod.created, datetime) else record.started)
 
     def _is_outdated(self, status: PullStatus, record: PullRecord) -> bool:
         needed = images_in(status).keys() <= missing_images(self._images, record).keys()
@@ -182,12 +211,35 @@ class _Pull:
             return PullProblem.FAILED, reports.pod_stopped(pod.name, status)
         if status.reason == "CreateContainerConfigError":
             return PullProblem.UNAVAILABLE, reports.kubelet_cannot_mount(status)
-        created = pod.created if isinstance(pod.created, datetime) else record.started
+        if status.reason == "ContainerCreating" and not record.pulled:
+            return self._kubelet_problem(record, pod)
         # The image's own name must not be mistaken for the registry's answer.
         answer = re.sub(r'"[^"\s]*"|\S*/\S*', "", status.message)
         refused = status.reason in reports.PULL_ERRORS and _REFUSAL.search(answer)
-        if refused and self._now - created >= _RETRY_TIME:
+        if (
+            refused
+            and self._age(record, pod) >= _RETRY_TIME
+            and not self._can_defer(record, status)
+        ):
             return PullProblem.FAILED, reports.pull_failed(self._images.wanted, status)
+        return None
+
+    def _kubelet_problem(self, record: PullRecord, pod: Pod) -> tuple[PullProblem, str] | None:
+        """Return the problem of a kubelet without image volumes, or None if the kubelet may be pulling.
+
+        The Pod's status is the same in both cases. Only its Events differ.
+        """
+        events: tuple[str, ...] = ()
+        with suppress(ReadError):
+            events = self._rotation.reader.briefly().pod_events(pod.uid)
+        for message in events:
+            if "no volume plugin matched" in message:
+                failure = PullStatus(reason="FailedMount", message=message)
+                return PullProblem.UNAVAILABLE, reports.kubelet_cannot_mount(failure)
+        version = self._host.kubelet_version
+        timed_out = self._now - record.started >= self._settings.timeout
+        if timed_out and not events and _OLD_KUBELET.match(version):
+            return PullProblem.UNAVAILABLE, reports.kubelet_too_old(version)
         return None
 
     def _creation_problem(self, record: PullRecord) -> tuple[PullProblem, str] | None:
@@ -206,11 +258,13 @@ class _Pull:
 
     def _build(self, record: PullRecord) -> Manifest:
         rotation = self._rotation
+        missing = missing_images(self._images, record)
+        keys = sorted(missing, key=frozenset(record.deferred).__contains__)[: max(record.batch, 1)]
         return build_pre_pull_pod(
             rotation.view.obs,
             rotation.claim.name,
             self._host.name,
-            missing_images(self._images, record),
+            {key: missing[key] for key in keys},
             secrets=self._settings.secrets,
             tolerations=placeholder_tolerations(
                 rotation.pool, self._host, reschedulable_pods(self._pods)

@@ -6,7 +6,6 @@ The Pod runs the placeholder's image, and mounts each image to pull as an image 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import islice
 from typing import Final
 
 from hooks import names
@@ -17,8 +16,6 @@ from hooks.rotation.model.pods import Toleration
 from hooks.rotation.successor.images import WantedImage
 from hooks.rotation.successor.placeholder import pause_container, pod_name_for, pod_spec
 
-MAX_VOLUMES: Final = 256
-"""The most images in one pre-pull Pod. Further images are pulled by the next Pod."""
 _VOLUME_PREFIX: Final = "image-"
 
 
@@ -52,7 +49,7 @@ def build_pre_pull_pod(
             "name": _VOLUME_PREFIX + key,
             "image": {"reference": image.reference, "pullPolicy": image.pull_policy},
         }
-        for key, image in islice(images.items(), MAX_VOLUMES)
+        for key, image in images.items()
     ]
     # The kubelet also pulls a volume that is not mounted, but then hides a failure from the Pod's status.
     mounts = [

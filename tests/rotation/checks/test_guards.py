@@ -132,6 +132,9 @@ class Live:
     def placeholder_rejection(self, _pool_uid: str, _since: datetime) -> str:
         return ""
 
+    def pod_events(self, _uid: str) -> tuple[str, ...]:
+        return ()
+
     def daemon_sets(self) -> tuple[Pod, ...]:
         return ()
 
