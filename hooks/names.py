@@ -249,6 +249,8 @@ DRAIN_WITHDRAWN_AT: Final = DRAIN_PREFIX + "withdrawn-at"
 
 The /sync/deployment response that ends the request writes this annotation and removes ``last-pod-uid``.
 """
+DRAIN_KEPT_POD: Final = DRAIN_PREFIX + "kept-pod"
+"""The Pod that ``protectLastReplica`` keeps: ``UID [since=TIME] [changed=TIME]``. The webhook writes it."""
 DRAIN_ROLLOUT_TIMEOUT: Final = DRAIN_PREFIX + "rollout-timeout"
 """Overrides the ``rolloutTimeout`` setting for this Deployment (Go duration). Only users write it."""
 
@@ -305,6 +307,9 @@ COMPOSITE_CONTROLLER: Final = "rotation-policy"
 DRAIN_CONTROLLER: Final = "graceful-drain"
 WEBHOOK_CONFIGURATION: Final = "graceful-drain"
 WEBHOOK: Final = "eviction.graceful-drain.stonal.com"
+UNPROTECTED_NAMESPACES: Final = ("kube-system", NAMESPACE)
+"""The namespaces for which the shipped ValidatingWebhookConfiguration does not call the webhook."""
+DRAIN_CONFIG_MAP: Final = "noderotation-drain"
 EVICTION_SERVER: Final = "noderotation-eviction"
 """The name of the eviction webhook's Deployment, Service and ServiceAccount."""
 PROBE_POD: Final = "noderotation-doctor-probe"
@@ -392,6 +397,7 @@ DRAIN_IMPOSSIBLE: Final = "GracefulDrainImpossible"
 DRAIN_REVERTED: Final = "GracefulDrainReverted"
 DRAIN_NODE_TOLERATED: Final = "GracefulDrainNodeTolerated"
 DRAIN_MISPLACED: Final = "GracefulDrainMisplaced"
+DRAIN_LAST_REPLICA: Final = "GracefulDrainLastReplica"
 DEPLOYMENT_KIND: Final = "Deployment"
 DRAIN_EVENTS: Final[Mapping[str, str]] = MappingProxyType(
     {
@@ -402,6 +408,7 @@ DRAIN_EVENTS: Final[Mapping[str, str]] = MappingProxyType(
         DRAIN_REVERTED: "Warning",
         DRAIN_NODE_TOLERATED: "Warning",
         DRAIN_MISPLACED: "Warning",
+        DRAIN_LAST_REPLICA: "Normal",
     }
 )
 """Maps the reason of each graceful drain Event to its type, Normal or Warning.

@@ -97,6 +97,7 @@ class Settings:
 
     If the key is empty, Deployments do not have to opt in.
     """
+    protect_last_replica: bool
     tls_cert_file: Path | None
     tls_key_file: Path | None
     client_ca_file: Path | None
@@ -407,6 +408,13 @@ OPTIONS: Final = (
         "An annotation key. If set, the eviction webhook protects only the Deployments that opt "
         "in with this annotation. By default, Deployments do not need to opt in.",
         _parse_enabled_annotation,
+    ),
+    Option(
+        "protect_last_replica",
+        "false",
+        "If true, the eviction webhook also keeps one Pod of a Deployment with several replicas "
+        "until another Pod is available outside the drain.",
+        _parse_switch,
     ),
     Option(
         "tls_cert_file",

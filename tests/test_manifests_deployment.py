@@ -32,6 +32,7 @@ SHARED = {
     "NODEROTATION_ROLLOUT_TIMEOUT": "rolloutTimeout",
 }
 """The settings that both servers take from one ConfigMap, and its keys."""
+PROTECT = "NODEROTATION_PROTECT_LAST_REPLICA"
 EITHER = pytest.mark.parametrize("name", [HOOKS, EVICTION])
 
 
@@ -41,6 +42,7 @@ def settings(name: str) -> Settings:
     shared = the("ConfigMap", SYSTEM, "noderotation-drain")["data"]
     given |= {variable: shared[key] for variable, key in SHARED.items()}
     if name == EVICTION:
+        given[PROTECT] = shared["protectLastReplica"]
         return read_settings(given, Only.EVICTION)
     assert given.pop("NODEROTATION_NAMESPACE") == {"fieldRef": {"fieldPath": "metadata.namespace"}}
     return read_settings(given)
@@ -87,7 +89,16 @@ def test_both_take_from_one_place_what_they_must_agree_on(
         variable: {"configMapKeyRef": {"name": "noderotation-drain", "key": key, **optional}}
         for variable, key in SHARED.items()
     }
-    assert set(the("ConfigMap", SYSTEM, "noderotation-drain")["data"]) == set(SHARED.values())
+    assert set(the("ConfigMap", SYSTEM, "noderotation-drain")["data"]) == {
+        *SHARED.values(),
+        "protectLastReplica",
+    }
+
+
+def test_the_last_replica_is_opt_in_and_an_older_config_map_may_lack_the_key() -> None:
+    key = {"name": "noderotation-drain", "key": "protectLastReplica", "optional": True}
+    assert environment(EVICTION)[PROTECT] == {"configMapKeyRef": key}
+    assert not settings(EVICTION).protect_last_replica
 
 
 def test_what_they_agree_on_is_the_default_of_serve() -> None:

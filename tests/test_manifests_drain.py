@@ -51,7 +51,8 @@ OBJECTS = {
 
 # Every right of the webhook, and what the hook server gets beside its own: see test_manifests.py.
 RIGHTS = {
-    ("cluster", EVICTION, "", "pods"): ["get"],
+    ("cluster", EVICTION, "", "pods"): ["get", "list"],
+    ("cluster", EVICTION, "", "persistentvolumeclaims"): ["get"],
     ("cluster", EVICTION, "", "nodes"): ["get"],
     ("default", EVICTION, "", "events"): ["list"],
     ("cluster", EVICTION, "apps", "replicasets"): ["get"],
@@ -292,6 +293,8 @@ VERBS = {
     "get_replicaset": ("get", "apps", "replicasets"),
     "get_deployment": ("get", "apps", "deployments"),
     "patch_deployment": ("patch", "apps", "deployments"),
+    "list_running_pods": ("list", "", "pods"),
+    "get_volume_claim": ("get", "", "persistentvolumeclaims"),
     "create_event": ("create", "events.k8s.io", "events"),
 }
 """What each verb of hooks/cluster/drain.py needs; an Event is one of events.k8s.io/v1."""

@@ -84,6 +84,9 @@ drain:
   # If you set this to an annotation key, the graceful drain protects only the Deployments that have that
   # annotation with a value other than "false". If empty, all single-replica Deployments are protected.
   enabledAnnotation: ""
+  # If true, a drain also keeps one Pod of a Deployment with several replicas, until another Pod is available
+  # on a node that is not being drained.
+  protectLastReplica: false
   # If true, the webhook's API calls get their own API Priority and Fairness level, so that they do not queue
   # behind other requests on a busy API server.
   flowSchema: false

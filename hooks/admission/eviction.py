@@ -4,7 +4,7 @@ The handler parses the request, reads the objects that :mod:`hooks.drain` needs 
 records a rollout request on the Deployment if needed. It then responds, and emits Events afterwards. It
 never starts a rollout. If the handler itself fails, it allows the eviction with a warning.
 
-A request needs at most five reads from the API server, plus one after each patch conflict. All reads
+The number of reads does not grow with the cluster or with the Deployment. All reads
 and patches finish before the request's deadline, and nothing else delays the response.
 """
 
@@ -115,7 +115,12 @@ class EvictionReview:
     def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
         """Decide whether to allow the eviction, patch the Deployment if needed, and return the decision."""
         settings = self.settings
-        terms = DrainContext(self.clock(), settings.rollout_timeout, settings.enabled_annotation)
+        terms = DrainContext(
+            self.clock(),
+            settings.rollout_timeout,
+            settings.enabled_annotation,
+            settings.protect_last_replica,
+        )
         case, reads = EvictionCase(review, terms), EvictionReader(api)
         for _ in range(MAX_PATCH_ATTEMPTS):
             case, verdict = self._read_and_decide(case, reads)
@@ -127,14 +132,17 @@ class EvictionReview:
                 raise
             except Conflict:
                 # A concurrent request for this Pod may have patched the Deployment first.
-                case = self.memory.recall(replace(case, deployment=Unread.UNREAD))
+                case = self._outdated(case)
             except ClusterError as error:
                 return allow_after_failure(
                     Reason.TRACKING_NOT_WRITTEN,
                     f"The webhook failed to annotate the Deployment ({error})",
                 )
             else:
-                break
+                if verdict.reason is not Reason.KEPT_POD_CHANGING:
+                    break
+                # The eviction is safe if the new kept Pod is still outside the drain after the patch.
+                case = self._outdated(case)
         else:
             # The last conflict may also be due to a concurrent request, which makes the patch unnecessary.
             case, verdict = self._read_and_decide(case, reads)
@@ -146,6 +154,13 @@ class EvictionReview:
                 return allow_after_failure(Reason.TRACKING_NOT_WRITTEN, message)
         self.memory.note(case, verdict)
         return verdict
+
+    def _outdated(self, case: EvictionCase) -> EvictionCase:
+        """Return the eviction without the objects that must be read again after a patch."""
+        unread = Unread.UNREAD
+        return self.memory.recall(
+            replace(case, deployment=unread, replicas=unread, replica_nodes={})
+        )
 
     def _read_and_decide(
         self, case: EvictionCase, reads: EvictionReader

@@ -15,6 +15,7 @@ from threading import Lock
 from typing import Final, TypeAlias
 
 from hooks.drain.consequences import Verdict
+from hooks.drain.last_replica import DENIALS
 from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
 from hooks.lru import LRUCache
 from hooks.values import value_class
@@ -103,17 +104,16 @@ class DenialMemory:
         if not verdict.counts:
             return
         key, now = _key(case), case.terms.now
+        is_request = verdict.patch is not None and verdict.reason not in DENIALS
         with self._lock:
             previous = self._lookup(key, now)
-            is_first = previous.denied_since is None or (
-                verdict.patch is not None and not previous.recorded
-            )
+            is_first = previous.denied_since is None or (is_request and not previous.recorded)
             self._entries.put(
                 key,
                 MemoryEntry(
                     DenialHistory(
                         now if is_first else previous.denied_since,
-                        recorded=previous.recorded or verdict.patch is not None,
+                        recorded=previous.recorded or is_request,
                     ),
                     now,
                 ),

@@ -1,4 +1,4 @@
-"""Reads the Pod to be evicted, and its ReplicaSet, Deployment and Node, from the API server.
+"""Reads the Pod to be evicted, and the other objects that the decision needs, from the API server.
 
 The objects are converted to the dataclasses of :mod:`hooks.drain.model`. A failed read is returned as a
 :class:`ReadFailure`, so that the webhook can still decide on the eviction. Running out of time raises an
@@ -17,9 +17,20 @@ from hooks.cluster.drain import DrainApi
 from hooks.cluster.errors import ClusterError, OutOfTime
 from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.responses import Json
-from hooks.drain.model import Deployment, EvictionCase, Kind, Node, Read, ReadFailure, ReplicaSet
+from hooks.drain.last_replica import MAX_PODS
+from hooks.drain.model import (
+    Deployment,
+    EvictionCase,
+    Kind,
+    Node,
+    Pod,
+    Read,
+    ReadFailure,
+    ReplicaSet,
+)
 from hooks.drain.nodes import SPOT_INTERRUPTED, may_be_interrupted
 from hooks.protocol.apps import parse_deployment, parse_node, parse_pod, parse_replica_set
+from hooks.protocol.storage import is_single_node_claim
 
 Value = TypeVar("Value")
 NODE_READ_TIMEOUT: Final = 1.0
@@ -27,18 +38,21 @@ NODE_READ_TIMEOUT: Final = 1.0
 
 The limit is short because the Pod can be protected without them, and time must remain for the patch.
 """
+CLAIMS_READ_TIMEOUT: Final = 0.5
+"""The time limit, in seconds, for reading all PersistentVolumeClaims of a Pod, which are optional too."""
 
 
 @dataclass(slots=True)
 class EvictionReader:
-    """A reader that fetches the Pod, ReplicaSet, Deployment and Node for one eviction from the API server."""
+    """A reader that fetches the objects for one eviction from the API server."""
 
     api: DrainApi
     # The raw JSON of the most recently read Deployment, which is needed to patch the Deployment.
     deployment: Json = field(default_factory=dict)
+    _claims_api: DrainApi | None = None
 
     def read_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
-        """Read the Pod, ReplicaSet, Deployment or Node that ``wanted`` names from the API server.
+        """Read the object or the list that ``wanted`` names from the API server.
 
         Return a copy of ``case`` (the eviction being decided) that includes the result of the read. Raise
         OutOfTime if the request's deadline has passed, and MalformedObject if a Pod cannot be parsed.
@@ -60,17 +74,36 @@ class EvictionReader:
                 return replace(
                     case, deployment=_try_read(lambda: self._read_deployment(*namespaced_name))
                 )
-            case Kind.NODE:
-                return replace(case, node=self._read_node(wanted.name))
+            case _:
+                return self._read_optional_into(case, wanted)
 
-    def _read_node(self, name: str) -> Node | None:
-        """Return the Node, marked as interrupted if Karpenter has emitted a SpotInterrupted Event for it.
+    def _read_optional_into(self, case: EvictionCase, wanted: Read) -> EvictionCase:
+        name = wanted.name
+        if wanted.kind is Kind.REPLICAS:
+            return replace(case, replicas=_try_read(lambda: self._list_pods(wanted)))
+        if wanted.kind is Kind.CLAIM:
+            return replace(case, claims={**case.claims, name: self._is_single_node(wanted)})
+        node = self._read_node(name)
+        if wanted.kind is Kind.REPLICA_NODE:
+            return replace(case, replica_nodes={**case.replica_nodes, name: node})
+        return replace(case, node=node if isinstance(node, Node) else None)
 
-        Return None if the Node does not exist or the read fails.
-        """
-        api, node = self.api.briefly(NODE_READ_TIMEOUT), None
-        # If only listing the Events fails or takes too long, the Node is returned as not interrupted.
+    def _list_pods(self, wanted: Read) -> tuple[Pod, ...]:
+        listed = self.api.list_running_pods(wanted.namespace, wanted.name, MAX_PODS)
+        return tuple(parse_api_object(parse_pod, "a Pod", raw) for raw in listed)
+
+    def _is_single_node(self, claim: Read) -> bool:
+        """Return whether only one node can mount the PersistentVolumeClaim, or False if the read fails."""
+        self._claims_api = self._claims_api or self.api.briefly(CLAIMS_READ_TIMEOUT)
         with suppress(ClusterError):
+            raw = self._claims_api.get_volume_claim(claim.namespace, claim.name)
+            return bool(parse_optional(is_single_node_claim, f"claim {claim.name}", raw))
+        return False
+
+    def _read_node(self, name: str) -> Node | ReadFailure | None:
+        """Return the Node, marked as interrupted if Karpenter has emitted a SpotInterrupted Event for it."""
+        api, node = self.api.briefly(NODE_READ_TIMEOUT), None
+        try:
             node = parse_optional(parse_node, f"Node {name}", api.get_node(name))
             if node and may_be_interrupted(node):
                 # Compare UIDs. A Node name derived from an IP address may have belonged to another Node
@@ -78,6 +111,9 @@ class EvictionReader:
                 events = api.list_node_events(name, SPOT_INTERRUPTED)
                 uids = {event["involvedObject"].get("uid", node.uid) for event in events}
                 return replace(node, interrupted=node.uid in uids)
+        except ClusterError as error:
+            # If only listing the Events fails or takes too long, the Node counts as not interrupted.
+            return node or ReadFailure(str(error))
         return node
 
     def _read_replica_set(self, namespace: str, name: str) -> ReplicaSet | None:

@@ -20,6 +20,7 @@ from hooks.cluster.events import common_event_fields
 from hooks.cluster.patches import build_patch
 from hooks.cluster.resources import (
     DEPLOYMENTS,
+    PERSISTENTVOLUMECLAIMS,
     PODS,
     REPLICASETS,
     escape_field_value,
@@ -50,6 +51,12 @@ class DrainApi(TimedApi, Protocol):
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         """Return the first :data:`MAX_LISTED` Pods of a namespace that have all of the given labels."""
+
+    def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
+        """Return the first ``most`` Pods of a namespace that are running and match the label selector."""
+
+    def get_volume_claim(self, namespace: str, name: str) -> Json | None:
+        """Return the named PersistentVolumeClaim, or None if it does not exist."""
 
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         """Return the Events about the Node called ``name`` whose ``reason`` field equals ``reason``.
@@ -86,6 +93,17 @@ class DrainApiClient(BaseClient, DrainApi):
         return api.list_all(PODS, most=MAX_LISTED, namespace=namespace, labels=selector)
 
     @override
+    def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
+        api = ApiClient(self.connection)
+        return api.list_all(
+            PODS, "status.phase=Running", most, namespace=namespace, labels=selector
+        )
+
+    @override
+    def get_volume_claim(self, namespace: str, name: str) -> Json | None:
+        return self._get(PERSISTENTVOLUMECLAIMS, name, namespace)
+
+    @override
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         fields = f"{node_selector},reason={reason}"
@@ -112,6 +130,12 @@ def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json)
     operations = build_patch(
         observed, annotations=dict(write.annotations), restarted_at=write.restarted_at
     )
+    if write.ignores_status and (annotations := observed["metadata"].get("annotations")):
+        unchanged = {"op": "test", "path": "/metadata/annotations", "value": annotations}
+        operations = [
+            unchanged if each["path"] == "/metadata/resourceVersion" else each
+            for each in operations
+        ]
     if operations:
         api.patch_deployment(write.namespace, write.name, operations)
 

@@ -22,8 +22,9 @@ from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
-from hooks.drain.facts import is_opted_out
-from hooks.drain.rollout import find_obstacle
+from hooks.drain.model import LONG_AGO, DrainContext
+from hooks.drain.preview import DEFAULT_TIMEOUT, preview_eviction
+from hooks.drain.reasons import Answer
 from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
@@ -36,7 +37,12 @@ from hooks.protocol.core import (
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.services import parse_endpoint_nodes, parse_service
-from hooks.protocol.storage import parse_volume, parse_volume_limits, parse_volume_name
+from hooks.protocol.storage import (
+    is_single_node_claim,
+    parse_volume,
+    parse_volume_limits,
+    parse_volume_name,
+)
 from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -248,12 +254,16 @@ class ApiReader:
             self._get_optional(resources.DEPLOYMENTS, deployment, namespace) if deployment else None
         )
         parsed = parse_optional(parse_deployment, f"Deployment {deployment}", obj)
-        # If the Deployment is missing or RBAC forbids reading it, assume that the rollout is
-        # allowed. There is no rollout if the Deployment's settings prevent a new Pod from starting
-        # first, or if the Deployment has opted out.
-        return parsed is None or not (
-            find_obstacle(parsed) or is_opted_out(parsed, self.enabled_annotation)
-        )
+        # If the Deployment is missing or RBAC forbids reading it, assume that the rollout is allowed.
+        if parsed is None:
+            return True
+        terms = DrainContext(LONG_AGO, DEFAULT_TIMEOUT, self.enabled_annotation)
+        verdict = preview_eviction(parsed, terms, partial(self._is_single_node, namespace))
+        return verdict.answer is Answer.DENY
+
+    def _is_single_node(self, namespace: str, claim: str) -> bool:
+        obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
+        return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
 
     def _list(
         self, parse: Callable[[Json], Value], what: str, query: ListQuery

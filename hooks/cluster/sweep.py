@@ -76,6 +76,7 @@ DRAIN_KEYS: Final = (
     names.DRAIN_ROLLED_FOR,
     names.DRAIN_LAST_POD_UID,
     names.DRAIN_WITHDRAWN_AT,
+    names.DRAIN_KEPT_POD,
 )
 """The annotations of the graceful drain that are removed from Deployments on uninstall.
 

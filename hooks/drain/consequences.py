@@ -179,13 +179,29 @@ def interrupted(facts: Facts) -> Consequences:
     """
     # There is no time to start a replacement Pod. An immediate eviction at least leaves the grace period.
     pod = facts.pod
+    advice = "run two replicas" if facts.deployment.replicas == 1 else "spread the Pods over nodes"
     note = (
         f"The cloud provider is about to terminate Node {pod.node_name}, so Pod {pod.name} is evicted"
-        " without waiting for a replacement Pod. To avoid downtime, run two replicas or keep the"
+        f" without waiting for a replacement Pod. To avoid downtime, {advice} or keep the"
         " Deployment off spot nodes."
     )
     # The Event is emitted once for each Pod.
-    event = build_event(facts.deployment, names.DRAIN_IMPOSSIBLE, pod.uid, note, facts.terms.now)
+    return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, pod.uid, note)
+
+
+def volume_not_shared(facts: Facts) -> Consequences:
+    """Return Consequences with a warning and an Event: a replacement Pod could not mount the Pod's volume."""
+    note = (
+        f"Deployment {facts.deployment.key} will have downtime when its last Pod is evicted. A"
+        " replacement Pod cannot start first, because only one node can mount PersistentVolumeClaim"
+        f" {facts.single_node_claim}. To avoid downtime, use a ReadWriteMany volume."
+    )
+    return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, facts.pod.uid, note)
+
+
+def warn_with_event(facts: Facts, reason: str, key: str, note: str) -> Consequences:
+    """Return Consequences that send ``note`` to the client, and emit it as one Event for each ``key``."""
+    event = build_event(facts.deployment, reason, key, note, facts.terms.now)
     return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
 
 
@@ -221,8 +237,7 @@ def no_successor_first(facts: Facts) -> Consequences:
         describe_obstacle(deployment),
         facts.tracking.stamp if facts.is_tracked else facts.pod.uid,
     )
-    event = build_event(deployment, names.DRAIN_IMPOSSIBLE, event_key, note, facts.terms.now)
-    return Consequences(warnings=(f"{MESSAGE_PREFIX}: {note}",), announcements=(event,))
+    return warn_with_event(facts, names.DRAIN_IMPOSSIBLE, event_key, note)
 
 
 def describe_obstacle(deployment: Deployment) -> str:

@@ -82,8 +82,8 @@ class Facts:
         """Return the kind, namespace and name of the object to fetch next from the API server.
 
         ``after`` is the kind of object that the caller needs: the Pod to be evicted, or that Pod's
-        ReplicaSet, Deployment or Node. Return None if there is nothing to fetch, for example because the
-        webhook has already read that object.
+        ReplicaSet, Deployment, Node or claims. Return None if there is nothing to fetch, for example because
+        the webhook has already read that object.
         """
         if after is Kind.POD and self.case.pod is Unread.UNREAD:
             return Read(Kind.POD, self.review.namespace, self.review.pod)
@@ -94,9 +94,25 @@ class Facts:
         # A Pod that is not scheduled has no Node to read.
         if after is Kind.NODE and self.case.node is Unread.UNREAD and self.pod.node_name:
             return Read(after, "", self.pod.node_name)
+        if after is Kind.CLAIM and not self.single_node_claim:
+            unread = (name for name in self._shared_claims if name not in self.case.claims)
+            return next((Read(after, self.pod.namespace, name) for name in unread), None)
         return None
 
     # --- The Pod. ---
+    @property
+    def single_node_claim(self) -> str:
+        """A PersistentVolumeClaim that keeps a replacement from starting on another node, or ""."""
+        return next((name for name in self._shared_claims if self.case.claims.get(name)), "")
+
+    @property
+    def _shared_claims(self) -> tuple[str, ...]:
+        """The PersistentVolumeClaims that both the Pod and its replacement use."""
+        claims = self.pod.claims
+        if self.is_being_replaced:
+            return tuple(name for name in claims if name in self.deployment.claims)
+        return claims
+
     @property
     def pod_read_failed(self) -> bool:
         """Whether reading the Pod from the API server failed."""

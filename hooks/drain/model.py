@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import field
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from enum import Enum
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from hooks.values import value_class
+
+LONG_AGO: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 @value_class
@@ -38,7 +40,7 @@ IntOrPercent: TypeAlias = int | str | None
 
 @value_class
 class DrainContext:
-    """The current time and two settings of the eviction webhook: rollout timeout and opt-in annotation."""
+    """The current time and the settings of the eviction webhook."""
 
     now: datetime
     """The current time, timezone-aware and in UTC. The clock is read once for each request."""
@@ -46,6 +48,7 @@ class DrainContext:
     """How long an eviction may wait for a rollout, unless the Deployment overrides it. Always positive."""
     enabled_annotation: str = ""
     """The annotation with which a Deployment opts in to the graceful drain. If empty, all are protected."""
+    protect_last_replica: bool = False
 
 
 @value_class
@@ -119,6 +122,20 @@ class Pod:
     terminating: bool = False
     node_name: str = ""
     tolerations: tuple[Toleration, ...] = ()
+    ready_since: datetime = LONG_AGO
+    claims: tuple[str, ...] = ()
+    """The Pod's PersistentVolumeClaims, without those of ephemeral volumes, which no other Pod uses."""
+
+
+@value_class
+class KeptPod:
+    """The ``kept-pod`` annotation of a Deployment. A part that is missing or invalid has its default."""
+
+    uid: str = ""
+    since: datetime | None = None
+    """When a drain began to wait for a Pod of the Deployment to be available elsewhere."""
+    changed: datetime | None = None
+    """When this Pod took the place of another kept Pod."""
 
 
 @value_class
@@ -174,6 +191,11 @@ class Deployment:
     """Whether the Pod template sets nodeName, so that new Pods bypass the scheduler."""
     last_restart: Stamp = None
     """The Pod template's kubectl.kubernetes.io/restartedAt annotation, regardless of who wrote it."""
+    selector: str = ""
+    """The Deployment's spec.selector, in the syntax of a list request."""
+    min_ready: timedelta = timedelta(0)
+    claims: tuple[str, ...] = ()
+    """The PersistentVolumeClaims that the Pod template names."""
     # status
     observed_generation: int = 0
     total: int = 0
@@ -207,6 +229,7 @@ class Deployment:
     withdrawn_at: Stamp = None
     """The ``withdrawn-at`` annotation: when a rollout request last ended before its rollout started."""
     rollout_timeout: Span = None
+    kept_pod: KeptPod = KeptPod()
 
     @property
     def key(self) -> str:
@@ -234,6 +257,9 @@ class Kind(Enum):
     REPLICA_SET = "ReplicaSet"
     DEPLOYMENT = "Deployment"
     NODE = "Node"
+    REPLICAS = "Pods of the Deployment"
+    REPLICA_NODE = "Node of a replica"
+    CLAIM = "PersistentVolumeClaim"
 
 
 @value_class
@@ -243,6 +269,7 @@ class Read:
     kind: Kind
     namespace: str
     name: str
+    """The name of the object, or the label selector of a list."""
 
 
 @value_class
@@ -277,6 +304,11 @@ class EvictionCase:
     remembered: DenialHistory = DenialHistory()
     node: Node | Unread | None = Unread.UNREAD
     """The Pod's Node. None if the Node does not exist or if reading it failed."""
+    claims: Mapping[str, bool] = field(default_factory=dict)
+    """For each PersistentVolumeClaim that has been read, whether only one node can mount it."""
+    replicas: tuple[Pod, ...] | ReadFailure | Unread = Unread.UNREAD
+    """The first running Pods that match the Deployment's selector."""
+    replica_nodes: Mapping[str, Node | ReadFailure | None] = field(default_factory=dict)
 
 
 @value_class

@@ -30,7 +30,12 @@ _INTERRUPTION_TAINT_KEYS: Final = frozenset(
 def may_be_interrupted(node: Node) -> bool:
     """Return whether a spot interruption is plausible: the Node is spot and is being drained or deleted."""
     # Only for such a Node is it worth listing Events to look for a spot interruption.
-    return node.spot and (node.deleting or _is_draining(node))
+    return node.spot and is_leaving(node)
+
+
+def is_leaving(node: Node) -> bool:
+    """Return whether the Node is cordoned, tainted for a drain, or being deleted."""
+    return node.deleting or _is_draining(node)
 
 
 def is_interrupted(node: Node) -> bool:

@@ -44,9 +44,16 @@ class Reason(StrEnum):
     SUCCESSOR_READY = "SuccessorReady"
     ALREADY_ROLLED = "AlreadyRolled"
     NO_SUCCESSOR_FIRST = "NoSuccessorFirst"
+    VOLUME_NOT_SHARED = "VolumeNotShared"
     ROLLOUT_IN_PROGRESS = "RolloutInProgress"
     ROLLOUT_ADOPTED = "RolloutAdopted"
     ROLLOUT_REQUESTED = "RolloutRequested"
+    # For a Deployment with several replicas, if protectLastReplica is on.
+    REPLICAS_NOT_READ = "ReplicasNotRead"
+    ANOTHER_REPLICA_STAYS = "AnotherReplicaStays"
+    KEPT_POD_CHANGING = "KeptPodChanging"
+    LAST_REPLICA_TIMED_OUT = "LastReplicaTimedOut"
+    LAST_REPLICA = "LastReplica"
     # Failures of the webhook itself. These never block a drain.
     MALFORMED_REVIEW = "MalformedReview"
     TRACKING_NOT_WRITTEN = "TrackingNotWritten"

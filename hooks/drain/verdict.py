@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from hooks.drain import consequences
+from hooks.drain import consequences, last_replica
 from hooks.drain.consequences import Consequences, Verdict
 from hooks.drain.facts import Facts
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
@@ -131,6 +131,13 @@ TABLE: Final[tuple[Row, ...]] = (
         consequences.no_successor_first,
     ),
     Row(
+        Kind.CLAIM,
+        Reason.VOLUME_NOT_SHARED,
+        _ALLOW,
+        lambda f: bool(f.single_node_claim),
+        consequences.volume_not_shared,
+    ),
+    Row(
         _DEPLOYMENT,
         Reason.ROLLOUT_TIMED_OUT,
         _ALLOW,
@@ -173,12 +180,14 @@ def decide_eviction(case: EvictionCase) -> Verdict | Read:
     :class:`Read`, fetch the object that it names and call again with that object included in ``case``.
     """
     facts = Facts(case)
-    # The last row always matches, and no row has side effects. Starting from a case without objects, at
-    # most four reads are needed.
+    # The last row always matches, and no row has side effects.
     row = next(row for row in TABLE if facts.next_read(row.after) or row.matches(facts))
     read = facts.next_read(row.after)
     if read is not None:
         return read
+    is_kept = row.reason is Reason.NOT_A_SINGLETON and case.terms.protect_last_replica
+    if is_kept and facts.deployment.replicas > 1:
+        return last_replica.decide(facts)
     # The caller must apply any patch in the verdict before responding. After a resourceVersion conflict,
     # the caller reads the Deployment again and calls again. If the patch fails for another reason, or is
     # still needed after two conflicts, the caller responds with `allow_after_failure`.

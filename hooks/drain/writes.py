@@ -27,6 +27,8 @@ class PatchDeployment:
     annotations: tuple[tuple[str, str | None], ...]
     # If set, the value for the Pod template's `restartedAt` annotation, which starts a rollout.
     restarted_at: str | None = None
+    # If set, only the annotations must be unchanged. The status changes constantly during a drain.
+    ignores_status: bool = False
 
 
 # An Event that reports a change to the Deployment is created after the change has succeeded, and never

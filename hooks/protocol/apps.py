@@ -8,12 +8,14 @@ field that the API server would have rejected raises :class:`ShapeError`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
 from hooks.drain.model import (
+    LONG_AGO,
     Deployment,
+    KeptPod,
     Malformed,
     Node,
     Owner,
@@ -27,18 +29,20 @@ from hooks.drain.model import (
     Toleration,
 )
 from hooks.drain.nodes import CORDON
-from hooks.protocol import core
+from hooks.protocol import core, placement
 from hooks.protocol.apps_shapes import (
     DeploymentShape,
     EvictedPodShape,
+    EvictedPodSpec,
     OwnerReferenceShape,
     ReplicaSetShape,
     StrategyShape,
     TemplateShape,
 )
-from hooks.protocol.common_fields import READY, is_condition_true, replica_failure
+from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
 from hooks.protocol.validation import adapter_for, from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
+from hooks.rotation.model.selectors import format_selector
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
 _POD_TEMPLATE_HASH: Final = "pod-template-hash"
@@ -46,7 +50,7 @@ _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
 # Build the validators at start-up, so that the first eviction does not wait for them.
-for _shape in (EvictedPodShape, ReplicaSetShape, DeploymentShape):
+for _shape in (EvictedPodShape, EvictedPodSpec, ReplicaSetShape, DeploymentShape):
     adapter_for(_shape)
 
 
@@ -55,6 +59,7 @@ def parse_pod(value: object) -> Pod:
     shape = from_object(EvictedPodShape, value)
     meta, status = shape["metadata"], shape.get("status") or {}
     spec = shape.get("spec") or {}
+    since = transition_time(status.get("conditions"), READY)
     return Pod(
         namespace=meta["namespace"],
         name=meta["name"],
@@ -64,6 +69,8 @@ def parse_pod(value: object) -> Pod:
         ready=is_condition_true(status.get("conditions"), READY),
         terminating=bool(meta.get("deletionTimestamp")),
         node_name=spec.get("nodeName") or "",
+        ready_since=since if isinstance(since, datetime) else LONG_AGO,
+        claims=_claims(spec),
         tolerations=tuple(
             Toleration(
                 toleration.get("key") or "",
@@ -117,8 +124,10 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
     spec, status = shape.get("spec") or {}, shape.get("status") or {}
     annotations, replicas = meta.get("annotations") or {}, spec.get("replicas")
     template = spec.get("template") or {}
-    pod_spec, ready = template.get("spec"), status.get("readyReplicas") or 0
+    pod_spec = from_object(EvictedPodSpec, template.get("spec") or {})
+    ready = status.get("readyReplicas") or 0
     available = (status.get("availableReplicas") or 0) if spec.get("minReadySeconds") else ready
+    selector = placement.selector(spec.get("selector"))
     return Deployment(
         namespace=meta["namespace"],
         name=meta["name"],
@@ -132,8 +141,11 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         strategy=_strategy(spec.get("strategy")),
         template=_without_hash(template),
         pod_labels=(template.get("metadata") or {}).get("labels") or {},
-        pinned=isinstance(pod_spec, dict) and bool(pod_spec.get("nodeName")),
+        pinned=bool(pod_spec.get("nodeName")),
         last_restart=_last_restart(template),
+        selector=format_selector(selector) if selector else "",
+        min_ready=timedelta(seconds=spec.get("minReadySeconds") or 0),
+        claims=_claims(pod_spec),
         observed_generation=status.get("observedGeneration") or 0,
         total=status.get("replicas") or 0,
         updated=status.get("updatedReplicas") or 0,
@@ -147,7 +159,22 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         last_pod_uid=annotations.get(names.DRAIN_LAST_POD_UID),
         withdrawn_at=_parse_timestamp(annotations.get(names.DRAIN_WITHDRAWN_AT)),
         rollout_timeout=_parse_optional_duration(annotations.get(names.DRAIN_ROLLOUT_TIMEOUT)),
+        kept_pod=_parse_kept_pod(annotations.get(names.DRAIN_KEPT_POD, "")),
     )
+
+
+def _claims(spec: EvictedPodSpec) -> tuple[str, ...]:
+    return tuple(volume["claim"] for volume in spec.get("volumes") or () if "claim" in volume)
+
+
+def _parse_kept_pod(text: str) -> KeptPod:
+    uid, *parts = text.split(" ", 2)
+    times = {
+        key: at
+        for key, _, value in (part.partition("=") for part in parts)
+        if isinstance(at := parse_timestamp(value), datetime)
+    }
+    return KeptPod(uid, times.get("since"), times.get("changed"))
 
 
 def _owners(shapes: Iterable[OwnerReferenceShape] | None) -> tuple[Owner, ...]:

@@ -5,13 +5,13 @@
 
 from __future__ import annotations
 
-from typing import NotRequired
+from typing import Annotated, NotRequired
 
-from pydantic import ConfigDict, StrictBool, StrictInt, with_config
+from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_config
 from typing_extensions import TypedDict
 
-from hooks.protocol.common_fields import ConditionDetail, ConditionShape, Name
-from hooks.protocol.core_shapes import TolerationShape
+from hooks.protocol.common_fields import ConditionDetail, Name
+from hooks.protocol.core_shapes import SelectorShape, TolerationShape
 
 
 class OwnerReferenceShape(TypedDict):
@@ -41,14 +41,21 @@ class EvictedPodStatus(TypedDict, total=False):
     """The ``status`` of a Pod that is being evicted."""
 
     phase: str | None
-    conditions: list[ConditionShape] | None
+    conditions: list[ConditionDetail] | None
+
+
+class VolumeShape(TypedDict, total=False):
+    """An entry of a Pod's ``spec.volumes``."""
+
+    claim: Annotated[str, Field(validation_alias=AliasPath("persistentVolumeClaim", "claimName"))]
 
 
 class EvictedPodSpec(TypedDict, total=False):
-    """The ``spec`` fields of a Pod that name its Node and the taints that it tolerates."""
+    """The ``spec`` fields of a Pod that name its Node, its volumes and the taints that it tolerates."""
 
     nodeName: str | None
     tolerations: list[TolerationShape] | None
+    volumes: list[VolumeShape] | None
 
 
 class EvictedPodShape(TypedDict):
@@ -112,8 +119,9 @@ class DeploymentSpec(TypedDict, total=False):
     """The ``spec`` of a Deployment."""
 
     replicas: StrictInt | None
-    minReadySeconds: StrictInt | None
+    minReadySeconds: Annotated[StrictInt, Field(ge=0, lt=2**31)] | None
     paused: StrictBool | None
+    selector: SelectorShape | None
     strategy: StrategyShape | None
     template: TemplateShape | None
 

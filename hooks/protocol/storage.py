@@ -22,6 +22,8 @@ from hooks.rotation.model.selectors import Requirement
 
 class _PersistentVolumeClaim(TypedDict, total=False):
     volume: Annotated[str | None, Field(validation_alias=AliasPath("spec", "volumeName"))]
+    asked: Annotated[list[str] | None, Field(validation_alias=AliasPath("spec", "accessModes"))]
+    bound: Annotated[list[str] | None, Field(validation_alias=AliasPath("status", "accessModes"))]
 
 
 class _PersistentVolume(TypedDict, total=False):
@@ -63,6 +65,14 @@ _IN_TREE_CSI_DRIVERS: Final = {
 def parse_volume_name(value: object) -> str | None:
     """Return the name of the PersistentVolume bound to a PersistentVolumeClaim, or None if it is unbound."""
     return from_object(_PersistentVolumeClaim, value).get("volume")
+
+
+def is_single_node_claim(value: object) -> bool:
+    """Return whether the access modes of a PersistentVolumeClaim let only one node mount its volume."""
+    shape = from_object(_PersistentVolumeClaim, value)
+    # The bound volume may support more modes than the claim asks for.
+    modes = {*(shape.get("asked") or ()), *(shape.get("bound") or ())}
+    return "ReadWriteOncePod" in modes or modes == {"ReadWriteOnce"}
 
 
 def parse_volume(volume: Volume, value: object) -> Volume:

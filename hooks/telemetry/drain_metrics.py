@@ -16,6 +16,7 @@ from prometheus_client.metrics_core import Metric as Family
 from prometheus_client.registry import Collector
 from typing_extensions import override
 
+from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE
 from hooks.telemetry import definitions
@@ -30,12 +31,13 @@ class EvictionMetrics(Collector):
 
     def __init__(self) -> None:
         decisions = {(row.answer, row.reason) for row in TABLE}
-        error_reasons = set(Reason) - {reason for _, reason in decisions}
+        decisions |= {(Answer.DENY, reason) for reason in DENIALS}
+        other_reasons = set(Reason) - {reason for _, reason in decisions}
         self._lock = Lock()
         # Every series starts at zero, because Prometheus would otherwise miss its first increase.
         self._responses: Counter[Labels] = Counter(
             dict.fromkeys(
-                sorted(decisions | {(Answer.ALLOW, reason) for reason in error_reasons}), 0
+                sorted(decisions | {(Answer.ALLOW, reason) for reason in other_reasons}), 0
             )
         )
 

@@ -86,6 +86,12 @@ spec:
                 configMapKeyRef:
                   name: noderotation-drain
                   key: enabledAnnotation
+            - name: NODEROTATION_PROTECT_LAST_REPLICA
+              valueFrom:
+                configMapKeyRef:
+                  name: noderotation-drain
+                  key: protectLastReplica
+                  optional: true
             - name: NODEROTATION_ROLLOUT_TIMEOUT
               valueFrom:
                 configMapKeyRef:

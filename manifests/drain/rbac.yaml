@@ -23,12 +23,16 @@ metadata:
     app.kubernetes.io/component: eviction
     app.kubernetes.io/part-of: noderotation
 rules:
-  # The webhook reads the Pod that is being evicted.
+  # The webhook reads the Pod that is being evicted. With protectLastReplica, it lists the Deployment's Pods.
   - apiGroups: [""]
     resources: [pods]
+    verbs: [get, list]
+  # The webhook reads the Pod's claims, because waiting is useless if only one node can mount a volume.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
     verbs: [get]
   # The webhook reads the Pod's Node to detect a spot interruption, and to check whether the replacement Pod
-  # could be scheduled on the same Node.
+  # could be scheduled on the same Node. With protectLastReplica, it also reads the Nodes of other replicas.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]

@@ -73,7 +73,8 @@ HOOK_SERVER_FOR_DRAIN: Final = (
     *_rule("create", "events.k8s.io", "events"),
 )
 EVICTION_SERVER: Final = (
-    *_rule("get", "", "pods nodes"),
+    *_rule("get", "", "pods nodes persistentvolumeclaims"),
+    *_rule("list", "", "pods"),
     *_rule("get", "apps", "replicasets"),
     *_rule("get patch", "apps", "deployments"),
     *_rule("create", "events.k8s.io", "events"),

@@ -88,7 +88,8 @@ def test_a_denial_says_who_what_since_when_and_until_when_at_most() -> None:
 
 
 def test_where_an_operator_must_change_something_there_is_a_warning() -> None:
-    silent = {"DryRun", "PodGone", "AnotherPod", "PodTerminating", "PodFinished",
+    silent = {"AnotherReplicaStays", "KeptPodChanging", "LastReplica",
+              "DryRun", "PodGone", "AnotherPod", "PodTerminating", "PodFinished",
               "PodNotReady", "NoDeployment", "OwnerGone", "DeploymentDeleting", "OptedOut",
               "NotASingleton", "SuccessorReady", "RolloutInProgress", "RolloutAdopted",
               "RolloutRequested", "IsSuccessor", "PodNotRead"}  # fmt: skip
@@ -110,11 +111,12 @@ def test_a_dry_run_reads_and_writes_nothing() -> None:
     assert dry == [[]] * 5
 
 
-def test_four_objects_are_read_at_most_and_one_after_each_lost_patch() -> None:
+def test_four_objects_and_the_claims_are_read_at_most_and_one_after_each_lost_patch() -> None:
     for fixture in every(EVICTION):
         writes = fixture.expected["writes"]
         lost = sum(write.get("raises") == "Conflict" for write in writes)
-        assert sum("get" in write for write in writes) <= 4 + lost
+        claims = {each["get"] for each in writes if "volumeclaims/" in each.get("get", "")}
+        assert sum("get" in write for write in writes) <= 4 + lost + len(claims)
 
 
 def test_what_is_written_is_tracking_and_nothing_else() -> None:

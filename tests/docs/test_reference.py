@@ -9,6 +9,7 @@ from forecast.model import causes, obstacles, pod_risks
 from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.drain import reasons as drain
+from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import Outcome
 from hooks.drain.verdict import TABLE as EVICTIONS
 from hooks.drain.writes import Code as AnnotationCode
@@ -111,7 +112,9 @@ def test_the_eviction_decisions_are_listed_in_the_order_of_the_code() -> None:
 
 def test_every_eviction_reason_is_listed_and_errors_of_the_webhook_never_deny() -> None:
     listed = rows(subsection("Eviction decisions"))
-    assert {row[1] for row in listed} == {*drain.Reason}
+    of_replicas = rows(subsection("Decisions for several replicas"))
+    assert {row[1] for row in listed + of_replicas} == {*drain.Reason}
+    assert {row[1] for row in of_replicas if row[0] == drain.Answer.DENY} == DENIALS
     errors = listed[len(EVICTIONS) :]
     assert [row[1] for row in errors] == [*drain.Reason][-len(errors) :]
     assert {row[0] for row in errors} == {drain.Answer.ALLOW}

@@ -145,7 +145,8 @@ class Cluster:
                 return replace(case, replica_set=None if found is None else as_set(found))
             case Kind.DEPLOYMENT:
                 return replace(case, deployment=self.deployment)
-            case Kind.NODE:
+            case _:
+                assert wanted.kind is Kind.NODE
                 return replace(case, node=None)
 
     # --- Controllers and kubelets. ---

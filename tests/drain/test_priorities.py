@@ -133,6 +133,7 @@ class Told:
     observed: bool = True
     template: str = "new"
     interrupted: bool = False
+    volume: bool = False
 
     @property
     def is_older(self) -> bool:
@@ -144,8 +145,11 @@ class Told:
 
     @property
     def case(self) -> EvictionCase:
+        claims = ("data",) if self.volume else ()
+        pod = replace(POD, node_name="a" if self.interrupted else "", claims=claims)
         present = replace(
             DEPLOYMENT,
+            claims=claims,
             annotations={"drain": "true"},
             restarted_at=TRACKINGS[self.tracking],
             revision=REVISIONS[self.revision],
@@ -159,8 +163,9 @@ class Told:
             CASE,
             review=REVIEWS[self.review],
             terms=replace(TERMS, enabled_annotation="drain"),
-            pod=marked(replace(POD, node_name="a") if self.interrupted else POD, self.pod, OF_PODS),
+            pod=marked(pod, self.pod, OF_PODS),
             node=Node("a", interrupted=self.interrupted),
+            claims=dict.fromkeys(claims, True),
             replica_set=SETS[self.replica_set],
             deployment=marked(present, self.deployment, OF_DEPLOYMENTS),
             remembered=MEMORIES[self.memory],
@@ -177,6 +182,8 @@ def outer() -> Iterator[Told]:
         yield Told(review, frozenset({"silent"}), memory=memory)
     for tracking, ready in product(TRACKINGS, READY):
         yield Told(tracking=tracking, ready=ready, interrupted=True)
+    for obstacle, memory in product(OBSTACLES, MEMORIES):
+        yield Told(tracking="live", obstacle=obstacle, memory=memory, volume=True)
 
 
 def inner() -> Iterator[Told]:
@@ -253,8 +260,8 @@ def _of_a_singleton(it: Told) -> str:
     was_asked = "asked" in it.memory and not it.is_replaced
     if not is_tracked and (was_asked or it.last == "this Pod"):
         return "AlreadyRolled"
-    if it.obstacle != "none":
-        return "NoSuccessorFirst"
+    if it.obstacle != "none" or it.volume:
+        return "VolumeNotShared" if it.obstacle == "none" else "NoSuccessorFirst"
     begins = "RolloutAdopted" if it.is_replaced else "RolloutRequested"
     waits = "RolloutInProgress" if is_tracked else begins
     return "RolloutTimedOut" if is_over else waits
@@ -306,7 +313,7 @@ def test_the_table_says_what_the_telling_does() -> None:
 
 
 def test_every_row_is_reached() -> None:
-    assert len(CASES) == 6 * 18 + 5 * 18 + 2 * 4 + 5 * 4 + (4 + 4 * 4) * 5 * 4 * 3 * 3 * 5
+    assert len(CASES) == 6 * 18 + 5 * 18 + 2 * 4 + 2 * 5 * 4 + (4 + 4 * 4) * 5 * 4 * 3 * 3 * 5
     reached = Counter(expected for _, expected in CASES)
     assert set(reached) == {row.reason.value for row in TABLE}
 

@@ -362,6 +362,7 @@ def test_each_reason_of_the_table_has_a_case_here() -> None:
     seen = {one[3].reason for one in BEFORE_THE_DEPLOYMENT}
     seen |= {one[2].reason for one in OF_THE_DEPLOYMENT}
     seen.add(decided(replace(CASE, node=Node("a", interrupted=True))).reason)
+    seen.add(decided(replace(pod(claims=("data",)), claims={"data": True})).reason)
     assert seen | {Reason.TRACKING_UNREADABLE} == {row.reason for row in TABLE}
 
 
@@ -384,9 +385,16 @@ def test_a_fault_of_ours_is_allowed_and_said(reason: Reason) -> None:
     )
 
 
-def test_every_reason_is_of_the_table_or_a_fault_of_ours() -> None:
+def test_every_reason_is_of_the_table_of_several_replicas_or_a_fault_of_ours() -> None:
     faults = {"MalformedReview", "TrackingNotWritten", "OutOfTime", "InternalError"}
-    assert {row.reason.value for row in TABLE} | faults == {reason.value for reason in Reason}
+    several = {
+        "ReplicasNotRead",
+        "AnotherReplicaStays",
+        "KeptPodChanging",
+        "LastReplicaTimedOut",
+        "LastReplica",
+    }
+    assert {row.reason.value for row in TABLE} | several | faults == set(map(str, Reason))
 
 
 def test_only_these_rows_deny() -> None:

@@ -106,7 +106,10 @@ def walked(case: EvictionCase) -> tuple[list[Read], Verdict]:
                 known = replace(known, replica_set=case.replica_set)
             case Kind.DEPLOYMENT:
                 known = replace(known, deployment=case.deployment)
-            case Kind.NODE:
+            case Kind.CLAIM:
+                known = replace(known, claims=case.claims)
+            case _:
+                assert found.kind is Kind.NODE
                 known = replace(known, node=case.node)
     return reads, found
 

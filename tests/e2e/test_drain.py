@@ -9,7 +9,8 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
@@ -24,18 +25,22 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.catalogue import SCENES, WITHOUT, Play, name_of
 from tests.e2e.drain.flowschema import FLOW_SCHEMA, dispatched
 from tests.e2e.drain.scene import ADMITTED, DENIED, LONGEST, OPEN, PROTECTED, Scene, node_of, uid
+from tests.e2e.drain.scenes import replicas
 from tests.e2e.drain.scenes.drains import one_graceful_rollout
 from tests.e2e.drain.scenes.untouched import untouched
 from tests.e2e.drain.server import GracefulDrain
+from tests.e2e.drain.told import Told
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.played import FOLDER
 from tests.e2e.plays import Plays
 from tests.e2e.processes import Child
+from tests.e2e.stage import is_long_run
 from tests.support.waiting import wait_until
 
 KINDS = (*GROUPS, "Deployment", "ReplicaSet", "EndpointSlice")
 HERE = "tests/e2e/test_drain.py"
+PROTECT = "NODEROTATION_PROTECT_LAST_REPLICA"
 OPT_IN = "example.com/graceful"
 
 
@@ -218,6 +223,38 @@ def test_a_request_that_was_withdrawn_is_made_anew(
             scene.drain(node_of(pod))
             told = scene.cleared(times=2)
     assert (told.gaps(), len(told.restarts())) == ([], 1)
+
+
+def test_one_of_several_replicas_is_kept(drain: GracefulDrain, stages: Stages) -> None:
+    scene = stages.make("one-is-kept")
+    scene.nodes(1)
+    scene.deploy(scene.name, replicas=3)
+    pods = replicas.await_ready(scene, scene.name, 3)
+    scene.api.patch("Node", node_of(pods[0]), {"spec": {"unschedulable": True}})
+    with drain.serving(settings={PROTECT: "true"}), ThreadPoolExecutor() as threads:
+        answers = sorted(answer.status for answer in threads.map(scene.evict, pods))
+    assert answers == [ADMITTED, ADMITTED, DENIED]
+
+
+@pytest.mark.skipif(not is_long_run(), reason="takes minutes; run `make e2e-long`")
+@pytest.mark.parametrize("protect", ["true", "false"])
+@pytest.mark.parametrize("evictor", [replicas.kubectl, replicas.karpenter])
+def test_twenty_drains_of_replicas_on_one_node(
+    evictor: Callable[[Scene], list[Told]], protect: str, drain: GracefulDrain, stages: Stages
+) -> None:
+    """Each drained node has all Pods of a Deployment with two replicas, and of one with three."""
+    scenes = [stages.make(f"{evictor.__name__}-{protect}-{number}") for number in range(20)]
+    with drain.serving_twice({PROTECT: protect}) as metrics, ThreadPoolExecutor(5) as threads:
+        histories = [told for both in threads.map(evictor, scenes) for told in both]
+        answered = [replicas.evictions_at(url) for url in metrics]
+    down = sum(map(replicas.reached_zero, histories))
+    scenes[0].say(
+        f"{evictor.__name__}, protectLastReplica {protect}: {down} of {len(histories)} Deployments"
+        f" reached zero Ready Pods; the webhook's replicas answered {answered} evictions"
+    )
+    assert all(answered)
+    assert not any(told.templates() or names.DRAIN_TIMEOUT in told.reports() for told in histories)
+    assert (down == 0) is (protect == "true")
 
 
 @pytest.mark.parametrize("account", [HOOKS, names.EVICTION_SERVER])

@@ -30,6 +30,7 @@ def test_a_pod() -> None:
         owners=(Owner("apps/v1", "ReplicaSet", "single-6d6cd94fd5", SET_UID, controller=True),),
         ready=True,
         node_name="kwok-1",
+        ready_since=datetime(2026, 11, 29, 19, 59, 43, tzinfo=UTC),
     )
     bare = put(put(evicted(), "metadata.ownerReferences", None), "status", None)
     gone = parse_pod(put(bare, "metadata.deletionTimestamp", "2026-11-29T20:00:49Z"))
@@ -58,6 +59,7 @@ def test_the_recorded_deployment_during_its_rollout() -> None:
         name="single",
         uid=UID,
         resource_version="2165",
+        selector="app=single",
         generation=2,
         annotations=rollout()[0]["request"]["object"]["metadata"]["annotations"],
         strategy=Strategy(max_surge=1, max_unavailable=0),

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing_extensions import override
 
 from hooks.cluster.errors import ClusterError
+from hooks.cluster.resources import PODS
 from tests.support.live import EVENING, POD, Json, Live
 
 DEPLOYMENT, REPLICASET = "deployments", "replicasets"
@@ -30,6 +31,14 @@ class SingletonLive(Live):
 
     def get_deployment(self, namespace: str, name: str) -> Json | None:
         return self._get(DEPLOYMENT, f"{namespace}/{name}")
+
+    def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
+        return self.list_all(
+            PODS, "status.phase=Running", most, namespace=namespace, labels=selector
+        )
+
+    def get_volume_claim(self, namespace: str, name: str) -> Json | None:
+        return self._get("persistentvolumeclaims", f"{namespace}/{name}")
 
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         self.writes.append({"list": f"pods/{namespace}"})

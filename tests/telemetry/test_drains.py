@@ -31,7 +31,7 @@ def test_each_answer_is_counted_by_its_reason_and_begins_with_zero() -> None:
     evictions = EvictionMetrics()
     before = series(evictions, "gracefuldrain_evictions_total")
     denials = {"PodNotRead", "IsSuccessor", "RolloutInProgress", "RolloutAdopted",
-               "RolloutRequested"}  # fmt: skip
+               "RolloutRequested", "LastReplica", "KeptPodChanging"}  # fmt: skip
     assert before == {
         # Those of a Pod that can't be read are let through after a while.
         ("allow", "PodNotRead"): 0,

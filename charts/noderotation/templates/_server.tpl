@@ -12,7 +12,7 @@ resources, and .env contains its environment variables. */}}
   {{- $annotations := deepCopy ($values.podAnnotations | default dict) }}
   {{- if $values.drain.enabled }}
     {{- /* Both servers read the ConfigMap only at startup, so a changed checksum restarts them. */}}
-    {{- $_ = set $annotations "checksum/drain" (pick $values.drain "rolloutTimeout" "enabledAnnotation" | toJson | sha256sum) }}
+    {{- $_ = set $annotations "checksum/drain" (pick $values.drain "rolloutTimeout" "enabledAnnotation" "protectLastReplica" | toJson | sha256sum) }}
   {{- end }}
   {{- with $annotations }}
     {{- $_ = merge $pod.metadata (dict "annotations" .) }}

@@ -67,6 +67,7 @@
 
   {{- else if eq $it "ConfigMap/noderotation-drain" }}
     {{- $_ := mergeOverwrite .data (pick $values.drain "rolloutTimeout" "enabledAnnotation") }}
+    {{- $_ = set .data "protectLastReplica" ($values.drain.protectLastReplica | default false | toString) }}
 
   {{- else if eq $it "ValidatingWebhookConfiguration/graceful-drain" }}
     {{- if eq $values.drain.certificate "own" }}

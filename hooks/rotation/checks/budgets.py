@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from hooks import names
 from hooks.rotation.health.controllers import identifying_labels
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
@@ -105,6 +106,6 @@ def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, s
     in_deployment = (
         pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
     )
-    # The webhook is not called for kube-system.
-    eligible = budget.expected == 1 and in_deployment and pod.namespace != "kube-system"
+    is_called = pod.namespace not in names.UNPROTECTED_NAMESPACES
+    eligible = budget.expected == 1 and in_deployment and is_called
     return eligible and is_rolled(pod.namespace, pod.controller_name.rpartition("-")[0])

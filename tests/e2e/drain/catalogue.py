@@ -33,6 +33,7 @@ SCENES: Final[tuple[Play, ...]] = (
     drains.a_dry_run,
     untouched.pods_that_protect_nothing,
     untouched.pods_of_others,
+    untouched.a_volume_for_one_node,
     untouched.deployments_without_a_successor,
 )
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from itertools import count
 from pathlib import Path
 from types import MappingProxyType
 from typing import Final
@@ -18,6 +19,7 @@ import yaml
 from hooks import names
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
+from tests.e2e.drain.balancer import balancing
 from tests.e2e.drain.scene import OPEN
 from tests.e2e.installation import NAMESPACE, Installation, command, python_path
 from tests.e2e.processes import Child, answers, free_ports
@@ -25,6 +27,7 @@ from tests.e2e.processes import Child, answers, free_ports
 OVERLAY: Final = Path(__file__).parents[3] / "manifests" / "overlays" / "drain-own-certificates"
 HOOKS_IN_THE_CLUSTER: Final = "http://noderotation-hooks.node-rotation-system.svc:8080"
 NO_SETTINGS: Mapping[str, str] = MappingProxyType({})
+_STARTS: Final = count(1)
 
 
 class GracefulDrain:
@@ -34,9 +37,8 @@ class GracefulDrain:
         """Nothing is installed yet."""
         self._plane = plane
         self._installation = installation
-        self._port, self._plain = free_ports(2)
-        self._starts = 0
-        self.url = f"https://127.0.0.1:{self._port}{names.ADMISSION_EVICTION}"
+        self.port, self.plain_port = free_ports(2)
+        self.url = f"https://127.0.0.1:{self.port}{names.ADMISSION_EVICTION}"
 
     def manifests(self) -> list[Object]:
         """The overlay as it is shipped, pointed to the servers of these tests."""
@@ -81,12 +83,21 @@ class GracefulDrain:
         finally:
             child.stop()
 
+    @contextmanager
+    def serving_twice(self, settings: Mapping[str, str]) -> Iterator[list[str]]:
+        """Run two eviction servers behind the webhook's address, and yield the URLs of their metrics."""
+        replicas = [GracefulDrain(self._plane, self._installation) for _ in range(2)]
+        with ExitStack() as stack:
+            for replica in replicas:
+                stack.enter_context(replica.serving(settings=settings))
+            stack.enter_context(balancing(self.port, [replica.port for replica in replicas]))
+            yield [f"http://127.0.0.1:{replica.plain_port}/metrics" for replica in replicas]
+
     def start(
         self, *, ask_for_a_certificate: bool = True, settings: Mapping[str, str] = NO_SETTINGS
     ) -> Child:
         """Start the eviction server, and return it once it serves; the caller has to stop it."""
-        self._starts += 1
-        name = f"eviction-{self._starts}"
+        name = f"eviction-{next(_STARTS)}"
         account = self._plane.api.kubectl(
             "create", "token", names.EVICTION_SERVER, f"--namespace={NAMESPACE}", "--duration=2h"
         )
@@ -95,7 +106,7 @@ class GracefulDrain:
         environment = {
             "KUBECONFIG": str(kubeconfig),
             "NODEROTATION_NAMESPACE": NAMESPACE,
-            "NODEROTATION_BIND": f"127.0.0.1:{self._port},127.0.0.1:{self._plain}",
+            "NODEROTATION_BIND": f"127.0.0.1:{self.port},127.0.0.1:{self.plain_port}",
             "NODEROTATION_TLS_CERT_FILE": str(files.server_certificate),
             "NODEROTATION_TLS_KEY_FILE": str(files.server_key),
             **({"NODEROTATION_CLIENT_CA_FILE": str(files.ca)} if ask_for_a_certificate else {}),
@@ -105,7 +116,7 @@ class GracefulDrain:
         arguments = (*command(), "--only", "eviction")
         child = Child(name, arguments, self._plane.logs, environment)
         try:
-            child.await_healthy(answers(f"http://127.0.0.1:{self._plain}/readyz"))
+            child.await_healthy(answers(f"http://127.0.0.1:{self.plain_port}/readyz"))
         except BaseException:
             child.stop()
             raise

@@ -108,6 +108,27 @@ def deployments_without_a_successor(scene: Scene) -> None:
         assert (told.templates(), told.tracked()) == (0, [])
 
 
+def a_volume_for_one_node(scene: Scene) -> None:
+    """The eviction of a Pod with a ReadWriteOnce claim is admitted, and an Event names the claim."""
+    (node,) = scene.nodes(1)
+    claim = {
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": "data", "namespace": scene.namespace},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+    }
+    pods = template(scene.name, {SCENE: scene.name})
+    # The scheduler would wait for the claim to be bound.
+    pods["spec"]["nodeName"] = node
+    pods["spec"]["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    scene.api.apply_objects(claim, workload("Deployment", scene.name, scene.namespace, pods))
+    assert scene.evict(scene.only_pod()).status == ADMITTED
+    told = scene.wait_for("an Event tells", lambda one: one.reports() != [])
+    (event,) = told.events()
+    assert "PersistentVolumeClaim data" in event.object["message"]
+    assert (told.templates(), told.marks()) == (0, {})
+
+
 def _is_bound(scene: Scene, app: str) -> bool:
     pods = scene.pods(app)
     return len(pods) == 1 and "nodeName" in pods[0]["spec"]

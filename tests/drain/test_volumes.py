@@ -1,0 +1,70 @@
+"""The webhook does not wait for a replacement Pod that cannot mount its volume."""
+
+from __future__ import annotations
+
+import pytest
+
+from hooks import names
+from hooks.cluster.errors import ClusterError, OutOfTime
+from hooks.drain.model import DrainContext
+from hooks.drain.preview import preview_eviction
+from hooks.drain.reasons import Reason
+from hooks.protocol.apps import parse_deployment
+from tests.drain.replicas import Replicas
+
+ONCE = {"spec": {"accessModes": ["ReadWriteOnce"]}}
+
+
+@pytest.mark.parametrize("replicas", [1, 2])
+@pytest.mark.parametrize("mode", ["ReadWriteOnce", "ReadWriteOncePod"])
+def test_a_volume_for_one_node_is_neither_awaited_nor_restarted(mode: str, replicas: int) -> None:
+    app = Replicas(*["n1"] * replicas)
+    app.mount({"spec": {"accessModes": [mode]}})
+    assert app.allows("a")
+    (write,) = app.writes
+    assert write["reason"] == names.DRAIN_IMPOSSIBLE
+    assert "PersistentVolumeClaim data" in write["note"]
+
+
+@pytest.mark.parametrize(
+    ("asked", "bound"),
+    [("ReadWriteMany", ""), ("ReadOnlyMany", ""), ("ReadWriteOnce", "ReadWriteOnce ReadWriteMany")],
+)
+def test_a_volume_for_many_nodes_is_no_obstacle(asked: str, bound: str) -> None:
+    app = Replicas("n1")
+    app.mount({"spec": {"accessModes": [asked]}, "status": {"accessModes": bound.split()}})
+    assert not app.allows("a")
+
+
+def test_an_ephemeral_volume_is_no_obstacle() -> None:
+    app = Replicas("n1")
+    app.live.objects["persistentvolumeclaims"]["default/a-v"] = ONCE
+    app.pod("a")["spec"]["volumes"] = [{"name": "v", "ephemeral": {"volumeClaimTemplate": ONCE}}]
+    assert not app.allows("a")
+
+
+def test_a_volume_that_the_running_rollout_drops_is_no_obstacle() -> None:
+    app = Replicas("n1")
+    app.mount(ONCE)
+    app.deployment["metadata"]["generation"] += 1
+    app.deployment["spec"]["template"]["spec"]["volumes"] = []
+    assert not app.allows("a")
+
+
+@pytest.mark.parametrize("error", [ClusterError("forbidden"), OutOfTime("slow")])
+def test_a_claim_that_cannot_be_read_is_no_obstacle(error: Exception) -> None:
+    app = Replicas("n1")
+    app.mount(ONCE)
+    app.refuse("get persistentvolumeclaims", error)
+    assert not app.allows("a")
+
+
+def test_the_preview_asks_about_each_claim_of_the_template() -> None:
+    app = Replicas("n1")
+    app.deployment["spec"]["template"]["spec"]["volumes"] = [
+        {"name": name, "persistentVolumeClaim": {"claimName": name}} for name in ("shared", "own")
+    ]
+    parsed = parse_deployment(app.deployment)
+    terms = DrainContext(app.now, app.settings.rollout_timeout)
+    assert preview_eviction(parsed, terms, "own".__eq__).reason is Reason.VOLUME_NOT_SHARED
+    assert preview_eviction(parsed, terms, lambda _: False).reason is Reason.ROLLOUT_REQUESTED
