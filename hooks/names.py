@@ -192,6 +192,8 @@ SURGE_FOR: Final = PREFIX + "surge-for"
 The key is used both as an annotation and as a label. The annotation has the full name. In the label, a
 name longer than 63 characters is truncated and given a hash.
 """
+TENTATIVE_SIZE: Final = PREFIX + "tentative-size"
+"""A label of a placeholder Pod that may be replaced by one of another size. The value gives the reason."""
 AVOID: Final = PREFIX + "avoid"
 """A Node label that keeps placeholder Pods off the Node. The value gives the reason.
 
@@ -276,6 +278,7 @@ APP_INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 POD_TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
 NODEPOOL_HASH_ANNOTATION: Final = "karpenter.sh/nodepool-hash"
 TERMINATION_TIME_ANNOTATION: Final = "karpenter.sh/nodeclaim-termination-timestamp"
+DAEMON_POD_ANNOTATION: Final = "cluster-autoscaler.kubernetes.io/daemonset-pod"
 MIRROR_ANNOTATION: Final = "kubernetes.io/config.mirror"
 
 # --- Objects that noderotation installs or creates. ---
@@ -368,6 +371,7 @@ PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
 HISTORY_UNAVAILABLE: Final = "HistoryUnavailable"
 NODE_CLOSED: Final = "NodeClosed"
 NODE_REOPENED: Final = "NodeReopened"
+SURGE_ENLARGED: Final = "SurgeEnlarged"
 SURGE_CLAMPED: Final = "SurgeClamped"
 SURGE_CLAMP_REFUSED: Final = "SurgeClampRefused"
 SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"
@@ -382,6 +386,7 @@ NORMAL_EVENTS: Final = frozenset(
         NODE_REOPENED,
         SURGE_CLAMPED,
         DEREGISTRATION_STARTED,
+        SURGE_ENLARGED,
         PRE_PULL_COMPLETED,
     }
 )

@@ -38,6 +38,7 @@ from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.quantity import Resources
+from hooks.rotation.successor.node_health import UNHEALTHY_STATUS
 from hooks.rotation.successor.pod_requests import max_resources
 
 _ALWAYS: Final = "Always"
@@ -146,6 +147,11 @@ def node_from(shape: NodeShape) -> Node:
         unschedulable=bool(spec.get("unschedulable")),
         ready=is_condition_true(status.get("conditions"), READY),
         deleting=bool(meta.get("deletionTimestamp")),
+        faults=tuple(
+            entry["type"]
+            for entry in status.get("conditions") or ()
+            if UNHEALTHY_STATUS.get(entry["type"]) == entry["status"]
+        ),
         taints=parse_taints(spec.get("taints")),
         allocatable=None
         if allocatable is None
@@ -187,6 +193,7 @@ def pod_from(shape: PodShape) -> Pod:
         controller_name=owner["name"],
         created=parse_timestamp(meta.get("creationTimestamp")),
         mirror="mirror" in annotations,
+        declared_daemon=annotations.get("daemon") == names.TRUE,
         # Prefer the annotation: it has the full NodeClaim name, which the label may truncate.
         surge_for=annotations.get("surge_for") or labels.get(names.SURGE_FOR),
         containers=_containers(

@@ -33,6 +33,7 @@ class KnownAnnotations(TypedDict, total=False):
     deregistered_at: Annotated[str, Field(alias=names.DEREGISTERED_AT)]
     closed_at: Annotated[str, Field(alias=names.CLOSED_AT)]
     mirror: Annotated[str, Field(alias=names.MIRROR_ANNOTATION)]
+    daemon: Annotated[str, Field(alias=names.DAEMON_POD_ANNOTATION)]
 
 
 class ObjectMeta(TypedDict):

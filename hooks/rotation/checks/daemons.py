@@ -18,7 +18,8 @@ from hooks.rotation.successor.pod_constraints import daemon_runs_on
 def daemon_hazard(reader: Reader, claim: Claim, host: Node) -> Hazard | None:
     """Return a hazard if a DaemonSet is Ready on the old node but not on the new Node ``host``, else None."""
     old_node = claim.node_name
-    working = {_owner(pod): pod for pod in reader.pods_on(old_node) if pod.is_daemon and pod.ready}
+    daemons = (pod for pod in reader.pods_on(old_node) if pod.is_daemon and not pod.is_node_helper)
+    working = {_owner(pod): pod for pod in daemons if pod.ready}
     on_host = [pod for pod in reader.pods_on(host.name) if pod.is_daemon] if working else []
     present = {_owner(pod): pod for pod in sorted(on_host, key=lambda pod: pod.ready)}
     try:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Container
 from datetime import datetime
 
+from hooks import names
 from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.deregistration import plan_deregistration
@@ -31,7 +32,9 @@ from hooks.rotation.state.workloads import (
     workloads_on,
 )
 from hooks.rotation.successor.images import images_to_pull
+from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
 from hooks.rotation.successor.node_fit import AvoidReason, FitFailure, Host, first_fit_failure
+from hooks.rotation.successor.node_health import health_problem
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.placeholder_size import compute_placeholder_size
 from hooks.rotation.successor.pod_requests import reschedulable_pods
@@ -72,14 +75,14 @@ def find_delete_objection(
     pod = reader.placeholder(placeholder_name_for(claim.name)) if write.mode is Mode.SURGE else None
     host = None if pod is None else reader.node(pod.node_name)
     # Check the successor node before the expensive list calls below: a surge waits here for many syncs.
-    if (
-        host is not None
-        and (node_objection := _check_successor_node(reader, write, pool, claim, host)) is not None
+    if host is not None and (
+        node_objection := _check_health(reader, claim, host)
+        or _check_successor_node(reader, write, pool, claim, host)
     ):
         return node_objection
     objection = find_reason_to_wait(reader, write, pool, claim)
     if objection is None and host is not None:
-        objection = _check_pods_fit(reader, pool, claim, host) or _check_images(
+        objection = check_pods_fit(reader, pool, claim, host) or _check_images(
             reader, write.policy, claim, host
         )
     # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
@@ -116,6 +119,18 @@ def find_reason_to_wait(
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 
+def _check_health(reader: Reader, claim: Claim, host: Node) -> Objection | None:
+    # Only a new node shows that a fault of the old node cannot be avoided.
+    is_new = host.faults and _is_new(reader, claim, host)
+    problem = health_problem(host, reader.node(claim.node_name) if is_new else None)
+    return Objection(Reason.HOST_UNHEALTHY, problem, AvoidReason.UNHEALTHY) if problem else None
+
+
+def _is_new(reader: Reader, claim: Claim, host: Node) -> bool:
+    owner = read_claim_of_node(reader, host, claim.surge_claim)
+    return owner is not None and created_during_attempt(owner, claim)
+
+
 def _check_successor_node(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
@@ -144,7 +159,8 @@ def _check_successor_node(
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
 
 
-def _check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
+def check_pods_fit(reader: Reader, pool: Pool, claim: Claim, host: Node) -> Objection | None:
+    """Return an objection if a Pod of the old NodeClaim could not run on the Node ``host``."""
     failure = _first_pod_not_fitting(reader, pool, claim, host)
     if failure is None:
         return None
@@ -188,10 +204,20 @@ def _first_pod_not_fitting(
     # `successor.node_fit` has the scheduler's rules for whether a Pod fits on a Node.
     failure = first_fit_failure(pods_to_move, old_node, host)
     if failure is not None and failure.cause is not AvoidReason.UNPREPARED:
-        placeholder_size = compute_placeholder_size(
-            pool, reader.claim(claim.name) or claim, old_node, pods, reader.daemon_sets()
+        current = reader.claim(claim.name) or claim
+        size = compute_placeholder_size(pool, current, old_node, pods, reader.daemon_sets())
+        pod = reader.placeholder(placeholder_name_for(claim.name))
+        # A node that is too small is accepted only if another placeholder Pod would get no better one.
+        can_improve = (
+            pod is not None
+            and pod.labels.get(names.TENTATIVE_SIZE) == TentativeSize.ESTIMATED
+            and (
+                not _is_new(reader, claim, node)
+                or larger_requests(pool, current, old_node, size, *pod.required_node_terms[:1])
+            )
         )
-        failure = first_fit_failure(pods_to_move, old_node, host, placeholder_size.shortfall)
+        shortfall = {} if can_improve else size.shortfall
+        failure = first_fit_failure(pods_to_move, old_node, host, shortfall, size.shared_devices)
     return failure or zone_conflict(reader, pods_to_move, old_node, node)
 
 

@@ -134,6 +134,8 @@ class Node:
     allocatable: Resources | None = None
     created: ParsedTime = None
     kubelet_version: str = ""
+    faults: tuple[str, ...] = ()
+    """The types of the known health conditions that report a fault."""
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
     closed_at: ParsedTime = None

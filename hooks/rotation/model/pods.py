@@ -7,6 +7,7 @@ from dataclasses import field
 from datetime import timedelta
 from typing import Final
 
+from hooks import names
 from hooks.rotation.model.images import Image, PullStatus
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.quantity import Resources
@@ -14,6 +15,8 @@ from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.values import value_class
 
 _BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
+_NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
+"""The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
 
 @value_class
@@ -141,6 +144,8 @@ class Pod:
     has_pull_secrets: bool = False
     pull_status: PullStatus | None = None
     """The progress of a pre-pull Pod, and None for any other Pod."""
+    declared_daemon: bool = False
+    """Whether the Pod has the annotation ``cluster-autoscaler.kubernetes.io/daemonset-pod: "true"``."""
     unreadable: str = ""
     """A description of what could not be parsed, or empty. If this is set, only the Pod's name is known."""
 
@@ -170,11 +175,48 @@ class Pod:
         return self.controller_kind in _BUILTIN_CONTROLLERS and not self.foreign_controller
 
     @property
+    def is_node_helper(self) -> bool:
+        """Whether the Pod serves other Pods on its node, and may reach a new node only after them."""
+        if not self.declared_daemon or self.controller_kind == "DaemonSet":
+            return False
+        # The replacement of a workload's Pod needs capacity elsewhere, whatever its annotations say.
+        return not self.has_builtin_controller or is_node_pinned(self)
+
+    @property
     def is_daemon(self) -> bool:
-        """Whether every node gets a Pod like this one, from a DaemonSet or from an operator."""
+        """Whether the Pod belongs to its node, and a new node gets its own, as from a DaemonSet."""
         custom = self.controller_kind not in {"", "Node"} and not self.has_builtin_controller
         per_node = custom and self.assigned_at_creation and not self.runs_to_completion
-        return self.controller_kind == "DaemonSet" or per_node
+        return self.controller_kind == "DaemonSet" or per_node or self.is_node_helper
+
+
+def is_node_pinned(pod: Pod) -> bool:
+    """Return whether the Pod's node selector or node affinity restricts the Pod to a single named node."""
+    placed_by_hand = pod.assigned_at_creation and not pod.controller_kind
+    if placed_by_hand or names.HOSTNAME_LABEL in pod.node_selector:
+        return True
+    # A term without expressions matches no node, so ignore it.
+    terms = [_named_nodes(term) for term in pod.required_node_terms if term]
+    hosts = {host for term in terms for host in term or ()}
+    # A Pod that allows a second node, or has an affinity term that names no node, is not pinned.
+    # Capacity is then reserved for the Pod on the new node, because reserving too little is worse than
+    # reserving too much.
+    return None not in terms and len(hosts) == 1
+
+
+def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | None:
+    """Return the nodes that a node affinity term selects by name, or None if the term names no node.
+
+    Each node is a (key, value) pair, such as ``("metadata.name", "node-1")``.
+    """
+    named = [
+        frozenset((requirement.key, value) for value in requirement.values)
+        for requirement in term
+        if requirement.key in _NODE_NAME_KEYS and requirement.operator == "In"
+    ]
+    # A node's name can differ from its hostname label, so a list of names cannot be intersected with a
+    # list of hostnames. If the term has both, use the shorter list.
+    return min(named, key=len, default=None)
 
 
 @value_class

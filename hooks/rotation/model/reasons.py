@@ -282,8 +282,8 @@ class Reason(StrEnum):
     SURGE_UNSCHEDULABLE = stage(
         "SurgeUnschedulable", Topic.PROGRESS, OnDelete.STOP, event=Event(On.SLOW_SURGE, "Warning"),
         meaning="no node has capacity yet for the placeholder Pod",
-        note="No existing node has capacity for the old node's Pods, so the rotation is waiting for"
-            " Karpenter to provision a node. This is normal for a few minutes.",
+        note="No node can take the old node's Pods yet, so the rotation is waiting for a new node. This is"
+            " normal for a few minutes.",
     )
     SURGE_NOT_CREATED = stage(
         "SurgeNotCreated", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
@@ -414,12 +414,16 @@ class Reason(StrEnum):
         meaning="the placeholder Pod was scheduled onto the old node itself",
     )
     HOST_NOT_READY = stage(
-        "HostNotReady", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
+        "HostNotReady", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=Event(On.SLOW_SURGE, "Warning"),
         meaning="the replacement node is not Ready",
     )
     HOST_NOT_INITIALIZED = stage(
-        "HostNotInitialized", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
+        "HostNotInitialized", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=Event(On.SLOW_SURGE, "Warning"),
         meaning="Karpenter has not initialized the replacement node yet",
+    )
+    HOST_UNHEALTHY = stage(
+        "HostUnhealthy", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=Event(On.CLAIM, "Warning"),
+        meaning="a health condition of the replacement node reports a fault",
     )
     HOST_TAKEN = stage(
         "HostTaken", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,

@@ -28,7 +28,9 @@ from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent
 from hooks.rotation.reports.ahead import why_early
+from hooks.rotation.successor.node_fit import Host, capacity_failure
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import Risk
 
 SUCCESS: Final = "success"
@@ -163,6 +165,7 @@ MAX_MESSAGE: Final = MAX_NOTE_BYTES - 20
 
 _CLAMP_REASONS: Final = {
     ClampOutcome.CLAMPED: names.SURGE_CLAMPED,
+    ClampOutcome.ENLARGED: names.SURGE_ENLARGED,
     ClampOutcome.REFUSED: names.SURGE_CLAMP_REFUSED,
     ClampOutcome.BAND_EXCEEDED: names.SURGE_CLAMP_BAND_EXCEEDED,
 }
@@ -170,8 +173,13 @@ _CLAMP_MESSAGES: Final = {
     ClampOutcome.CLAMPED: (
         "The old node's Pods request more than Karpenter expects a new node of the same "
         "instance type to offer ({cuts}). noderotation requests only the available amount, to "
-        "avoid a larger instance type. The Pods should still fit, because Karpenter underestimates "
-        "the capacity of nodes. No action is needed."
+        "avoid a larger instance type. The old Node offers more than Karpenter expects, and "
+        "noderotation checks what the new Node really offers before the drain. No action is needed."
+    ),
+    ClampOutcome.ENLARGED: (
+        "The old node's Pods do not fit on a new node of the same instance type ({cuts}), so "
+        "noderotation asks Karpenter for a larger node. If Karpenter launches none, the rotation "
+        "continues with the old size. No action is needed."
     ),
     ClampOutcome.REFUSED: (
         "The old node's Pods do not fit on a new node of the same instance type ({cuts}). "
@@ -324,6 +332,26 @@ def clamp_events(
         lead = f"{notes[0]} Any of these Pods may have to wait for another node:"
         notes = _naming_pods(lead, moving_pods) or notes
     return _attempt_events(pool, claim, reason, notes, now)
+
+
+def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
+    """Return Warnings if the accepted successor is too small. They repeat none of :func:`clamp_events`."""
+    claim, reader, node = rotation.claim, rotation.reader, rotation.host
+    pods = reschedulable_pods(reader.pods_on(claim.node_name))
+    node = None if node is None else reader.node(node.name)
+    failure = (
+        None if node is None else capacity_failure(pods, Host(node, reader.pods_on(node.name)))
+    )
+    if node is None or failure is None:
+        return ()
+    lead = (
+        f"The replacement Node {node.name} is too small: Pod {failure.pod.key} {failure.why}. Check that"
+        " the NodePool allows a larger instance type. Any of these Pods may have to wait for another node:"
+    )
+    notes = _naming_pods(lead, pods)
+    return _attempt_events(
+        rotation.pool, claim, names.SURGE_CLAMP_BAND_EXCEEDED, notes, rotation.now
+    )
 
 
 def _format_clamped_resource(cut: ClampedResource) -> str:

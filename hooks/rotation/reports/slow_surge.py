@@ -12,6 +12,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.new_nodes import explain_new_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine
 from hooks.rotation.model.durations import add_clamped, format_go_duration, format_timestamp
@@ -59,6 +60,21 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
     return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2))
 
 
+def explain_slow_surge(
+    rotation: GovernedRotation, why: Reason, detail: str, began: datetime
+) -> tuple[Reason, str]:
+    """Return the reason and the detail of a wait, naming what the new node lacks if it is slow to start."""
+    if rotation.now < warning_starts_at(rotation, Reason.SURGE_UNSCHEDULABLE, began):
+        return why, detail
+    if why is Reason.SURGE_PENDING and rotation.host is not None and not rotation.host.ready:
+        why = Reason.HOST_NOT_READY
+    if why in {Reason.SURGE_UNSCHEDULABLE, Reason.HOST_NOT_READY, Reason.HOST_NOT_INITIALIZED}:
+        detail = (
+            explain_new_node(rotation.view.obs, rotation.brief_reader, rotation.claim) or detail
+        )
+    return why, detail
+
+
 def report_surge_wait(
     rotation: GovernedRotation, why: Reason, detail: str, began: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
@@ -87,9 +103,13 @@ def report_surge_wait(
         )
         quote = f" The scheduler reports: {with_period(message)}" if message else ""
         detail = (
-            f"There is no replacement node yet. Pod {pod.name}, which noderotation created to "
-            f"make Karpenter provision that node, cannot be scheduled.{quote} Check that Pod's "
-            "Events and Karpenter's log to see why no node is provisioned"
+            f"The rotation is waiting for its replacement node. {detail}.{quote}"
+            if detail
+            else (
+                f"There is no replacement node yet. Pod {pod.name}, which noderotation created to "
+                f"make Karpenter provision that node, cannot be scheduled.{quote} Check that Pod's "
+                "Events and Karpenter's log to see why no node is provisioned"
+            )
         )
     # A failed pre-pull has its own Event, and only an outdated request still waits after it.
     elif (detail and why is not Reason.PRE_PULL_FAILED) or why is Reason.FROZEN:

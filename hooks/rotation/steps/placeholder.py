@@ -13,7 +13,10 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks import names
 from hooks.rotation.checks.guards import create_guard
+from hooks.rotation.checks.new_nodes import is_node_launched_for
+from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import add_clamped
@@ -29,6 +32,7 @@ from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
+from hooks.rotation.successor.larger_node import TentativeSize, launch_timeout
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
@@ -65,8 +69,24 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     # Omit a Pod that was preempted, has terminated or is on an unusable Node. A later sync recreates it.
     if pod.deleting or pod.phase in FINISHED_PHASES or placeholder_is_on_unusable_node(rotation):
         return DesiredPlaceholder(None, Reason.PLACEHOLDER_LOST)
+    given_up_at = larger_node_deadline(rotation)
+    if (
+        given_up_at is not None
+        and rotation.now >= given_up_at
+        and not is_node_launched_for(pod, rotation.view.obs, rotation.reader, rotation.claim)
+    ):
+        return DesiredPlaceholder(None, Reason.SURGE_PENDING)
     reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)
+
+
+def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
+    """Return when the placeholder Pod stops waiting for the launch of a larger node, if it waits for one."""
+    pod = rotation.view.pod
+    if pod is None or pod.node_name or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
+        return None
+    created = pod.created if isinstance(pod.created, datetime) else rotation.now
+    return add_clamped(created, launch_timeout(rotation.policy))
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
@@ -137,9 +157,6 @@ def _new_placeholder(
     If no new node could replace the old node, the result has no manifest and its ``detail`` explains why.
     """
     obs = rotation.view.obs
-    old_hostname = claim.hostname or claim.node_name
-    expiring_hosts = near_deadline_hosts(rotation.governed.situation, claim.name)
-    avoided = frozenset(n.avoided for n in obs.nodes if n.avoided and marked_for(n, claim.name))
     pods = pods_with_volumes(rotation.reader, node.name)
     built = build_placeholder(
         pool,
@@ -147,7 +164,7 @@ def _new_placeholder(
         claim,
         node,
         pods,
-        PlaceholderContext((old_hostname, *expiring_hosts), rotation.reader.daemon_sets(), avoided),
+        _placeholder_context(rotation, claim),
         namespace=obs.namespace,
         image=obs.image,
         labels=obs.placeholder_labels,
@@ -168,6 +185,23 @@ def _new_placeholder(
             *clamp_events(pool, claim, built.clamped, reschedulable_pods(pods), rotation.now),
             *pods_may_wait_events(pool, claim, risks, rotation.now),
         ),
+    )
+
+
+def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> PlaceholderContext:
+    view = rotation.view
+    rejected = [node for node in view.obs.nodes if node.avoided and marked_for(node, claim.name)]
+    new = [n for n in rejected if (own := view.claim_of(n)) and created_during_attempt(own, claim)]
+    # The time that a rejected node took to start was not spent waiting for a larger one.
+    times = (rotation.started_at or rotation.now, *(node.ready_since for node in new))
+    since = max(at for at in times if isinstance(at, datetime))
+    expiring_hosts = near_deadline_hosts(rotation.governed.situation, claim.name)
+    return PlaceholderContext(
+        (claim.hostname or claim.node_name, *expiring_hosts),
+        rotation.reader.daemon_sets(),
+        frozenset(node.avoided for node in rejected if node.avoided),
+        rejected_new_node=bool(new),
+        may_enlarge=rotation.now - since < launch_timeout(rotation.policy),
     )
 
 

@@ -114,10 +114,12 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     # provision one after another.
     if cause is None or (
         created_during_attempt(owner, claim)
-        and (cause is AvoidReason.UNPREPARED or rejected_new_node)
+        and (cause in {AvoidReason.UNPREPARED, AvoidReason.UNHEALTHY} or rejected_new_node)
     ):
         return None
-    return ProtectNode(host.name, claim.name, cordon=False, avoid=cause.value)
+    # The scheduler ignores health conditions, and would move the evicted Pods to the Node's free capacity.
+    cordon = cause is AvoidReason.UNHEALTHY
+    return ProtectNode(host.name, claim.name, cordon=cordon, avoid=cause.value)
 
 
 def record_successor(rotation: Rotation) -> dict[str, str | None]:

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.new_nodes import explain_new_node
 from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
@@ -302,15 +302,9 @@ def _explain_timeout(rotation: GovernedRotation) -> str:
 
 
 def _advice_after_timeout(rotation: GovernedRotation) -> str:
-    """Return where to look for the cause of a timeout, naming any DaemonSet that fails on the successor."""
-    successor = rotation.view.claim_named(rotation.claim.surge_claim)
-    reader, hazard = rotation.reader.briefly(), None
-    with suppress(ReadError):
-        host = None if successor is None else reader.node(successor.node_name)
-        if host is not None and host.ready:
-            hazard = daemon_hazard(reader, rotation.claim, host)
+    """Return what is wrong with the new node, or else where to look for the cause of a timeout."""
     general = "Check the NodeClaim's earlier Events and Karpenter's log for the cause"
-    return general if hazard is None else hazard.detail
+    return explain_new_node(rotation.view.obs, rotation.reader.briefly(), rotation.claim) or general
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:

@@ -31,8 +31,12 @@ from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, started_event
-from hooks.rotation.reports.slow_surge import report_surge_wait, warning_starts_at
+from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, shortfall_events, started_event
+from hooks.rotation.reports.slow_surge import (
+    explain_slow_surge,
+    report_surge_wait,
+    warning_starts_at,
+)
 from hooks.rotation.state.annotations import (
     clear_delete_decision,
     record_delete_decision,
@@ -41,7 +45,11 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.deregistration import advance_deregistration
-from hooks.rotation.steps.placeholder import desired_placeholder, placeholder_creation_deadline
+from hooks.rotation.steps.placeholder import (
+    desired_placeholder,
+    larger_node_deadline,
+    placeholder_creation_deadline,
+)
 from hooks.rotation.steps.pre_pull import PullProgress, advance_pre_pull
 from hooks.rotation.steps.protect import (
     protect,
@@ -78,10 +86,12 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         reason = Reason.FROZEN
     elif placeholder.placeholder is not None and rotation.objection is not None:
         reason, detail = rotation.objection.reason, rotation.objection.detail
+    reason, detail = explain_slow_surge(rotation, reason, detail, started_at)
     frozen_until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
     resync_times = (
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
+        larger_node_deadline(rotation),
         frozen_until,
         pull.ends_at,
         deregistered_by,
@@ -170,7 +180,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,
         reports=lines,
-        events=start_events,
+        events=(*start_events, *shortfall_events(rotation)),
     )
 
 

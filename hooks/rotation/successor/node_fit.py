@@ -54,6 +54,8 @@ class AvoidReason(StrEnum):
     # A Pod's requests cannot ask for a higher limit of either kind.
     SMALL = "small"
     """The Node's limit on the number of Pods or attached volumes is too low."""
+    UNHEALTHY = "unhealthy"
+    """A health condition of the Node reports a fault."""
     ZONE = "zone"
     """The anti-affinity of a Pod on another node keeps a Pod out of the Node's zone."""
 
@@ -82,18 +84,18 @@ class Host:
 
 
 def first_fit_failure(
-    moving_pods: Sequence[Pod], old: Node, host: Host, shortfall: Resources | None = None
+    moving_pods: Sequence[Pod],
+    old: Node,
+    host: Host,
+    shortfall: Resources | None = None,
+    devices: Resources | None = None,
 ) -> FitFailure | None:
     """Return which of the old node's Pods is the first not to fit on the new node ``host``, and why.
 
     Return None if all ``moving_pods`` fit. ``shortfall`` is a tolerance: the Pods together may request that
-    much more than the new node has free.
+    much more than the new node has free. ``devices`` is what the node may advertise once it has started.
     """
-    host_pods = [
-        pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None
-    ]
-    # The shortfall is what the Pods request beyond the size of a new node of the old instance type. The
-    # user was already told about that amount, so it is not a failure.
+    host_pods = _occupants(host)
     checks = (
         _check_taints_and_labels(moving_pods, old, host.node, host_pods),
         _check_pod_slots(
@@ -103,9 +105,20 @@ def first_fit_failure(
         _check_host_ports(moving_pods, host_pods),
         _check_anti_affinity(moving_pods, host.node, host_pods),
         _check_affinity_and_spread(moving_pods, host_pods),
-        _check_resources(moving_pods, host.node, host_pods, shortfall or {}),
+        _check_resources(moving_pods, host.node, host_pods, shortfall or {}, devices or {}),
     )
     return next((problem for check in checks for problem in check), None)
+
+
+def capacity_failure(moving_pods: Sequence[Pod], host: Host) -> FitFailure | None:
+    """Return the first Pod for which ``host`` lacks a Pod slot or a resource, or None."""
+    slots = _check_pod_slots(moving_pods, host.node, _occupants(host), 0)
+    resources = _check_resources(moving_pods, host.node, _occupants(host), {}, {})
+    return next(slots, None) or next(resources, None)
+
+
+def _occupants(host: Host) -> list[Pod]:
+    return [pod for pod in host.pods if pod.phase not in FINISHED_PHASES and pod.surge_for is None]
 
 
 def _check_taints_and_labels(
@@ -291,7 +304,11 @@ def term_matches_pod(term: PodTerm, pod: Pod, *, doubt: bool = False) -> bool:
 
 
 def _check_resources(
-    moving_pods: Sequence[Pod], host: Node, host_pods: Sequence[Pod], shortfall: Resources
+    moving_pods: Sequence[Pod],
+    host: Node,
+    host_pods: Sequence[Pod],
+    shortfall: Resources,
+    devices: Resources,
 ) -> Iterator[FitFailure]:
     """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet."""
     zero, used = Fraction(0), total_requests(host_pods)
@@ -311,7 +328,8 @@ def _check_resources(
                     format_quantity(max(available, zero)),
                 )
                 # A device plugin advertises its resource only some time after the node has started.
-                absent = is_extended(name) and not (host.allocatable or {}).get(name)
+                advertised = (host.allocatable or {}).get(name, zero)
+                absent = is_extended(name) and advertised < devices.get(name, 1)
                 cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
                 yield FitFailure(
                     pod,

@@ -30,6 +30,7 @@ from hooks.rotation.successor.affinity import (
     count_capacity_failures,
     node_affinity,
 )
+from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
 from hooks.rotation.successor.node_fit import AvoidReason, hostname_terms, term_matches_pod
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, instance_capacity
 from hooks.rotation.successor.placeholder_size import (
@@ -90,6 +91,10 @@ class PlaceholderContext:
     daemon_sets: tuple[Pod, ...] = ()
     avoided: frozenset[str] = frozenset()
     """The reasons (:class:`AvoidReason` values) for which this rotation attempt has rejected Nodes so far."""
+    rejected_new_node: bool = False
+    """Whether one of those Nodes was provisioned during the attempt."""
+    may_enlarge: bool = True
+    """False once Karpenter has had its time to launch a larger node."""
 
 
 def placeholder_name_for(claim_name: str) -> str:
@@ -167,10 +172,24 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
         label_requirements = {**label_requirements, names.ZONE_LABEL: (old_zone,)}
     if AvoidReason.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
         policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
-    # A node chosen by CPU and memory alone might allow too few Pods, so prefer the old instance type.
-    elif _is_limited_by_pod_count(claim, sizing):
+    # A node chosen by the requests alone might allow too few Pods, or divide its devices differently.
+    elif _is_limited_by_pod_count(claim, sizing) or any(
+        cut.is_shared_device for cut in sizing.clamped.cuts
+    ):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
+    clamped, tentative = sizing.clamped, _NONE
+    if _needs_larger_node(claim, sizing, context) and (
+        larger := larger_requests(
+            pool, claim, node, replace(sizing, requests=requests), node_rules.required
+        )
+    ):
+        requests, clamped = larger, replace(clamped, outcome=ClampOutcome.ENLARGED)
+        tentative = {names.TENTATIVE_SIZE: TentativeSize.LARGER.value}
+    elif clamped.outcome is ClampOutcome.CLAMPED and not (
+        context.rejected_new_node or claim.failed_attempts
+    ):
+        tentative = {names.TENTATIVE_SIZE: TentativeSize.ESTIMATED.value}
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
     only_rotation = policy.parallelism == 1 and all(
@@ -200,6 +219,7 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
             "labels": {
                 **labels,
                 **names.PLACEHOLDER_LABELS,
+                **tentative,
                 names.SURGE_FOR: label_value(claim.name),
             },
             "annotations": {
@@ -218,11 +238,22 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
     return Placeholder(
         manifest,
         requests,
-        sizing.clamped,
+        clamped,
         sizing.census,
         node_rules.dropped_keys,
         node_rules.relaxed_keys,
     )
+
+
+def _needs_larger_node(claim: Claim, sizing: PlaceholderSize, context: PlaceholderContext) -> bool:
+    """Return whether a node of the old size is known to be too small, and a larger one is worth a try."""
+    outcome = sizing.clamped.outcome
+    was_too_small = context.rejected_new_node and AvoidReason.OCCUPIED in context.avoided
+    too_small = outcome is ClampOutcome.BAND_EXCEEDED or (
+        outcome is ClampOutcome.CLAMPED and was_too_small
+    )
+    # Larger nodes may launch and never join, so attempts that get no node alternate between the sizes.
+    return too_small and context.may_enlarge and count_capacity_failures(claim) % 2 == 0
 
 
 def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:

@@ -29,6 +29,7 @@ from hooks.rotation.successor.pod_requests import (
     max_resources,
     reschedulable_pods,
     reschedulable_requests,
+    total_requests,
 )
 from hooks.values import value_class
 
@@ -44,15 +45,16 @@ class PlaceholderSize:
     clamped: ClampResult
     # How many of the old node's Pods were counted and skipped.
     census: PodCounts
+    # The old node's amount of each device that it has more of than Karpenter knows, such as GPU slices.
+    shared_devices: Resources
 
     @property
     def shortfall(self) -> Resources:
-        """The amount of each resource that was cut from the placeholder Pod's requests to fit on a new node.
-
-        The old node's Pods need this much more than the placeholder Pod reserves for them.
-        """
+        """The amount of each resource that a new node of the old instance type may lack."""
         cuts = () if self.clamped.outcome is ClampOutcome.REFUSED else self.clamped.cuts
-        return {cut.resource: cut.shortfall for cut in cuts}
+        return {
+            cut.resource: cut.beyond_band if cut.is_shared_device else cut.shortfall for cut in cuts
+        }
 
 
 def compute_placeholder_size(
@@ -65,11 +67,15 @@ def compute_placeholder_size(
     wanted, census = reschedulable_requests(pods)
     expected_daemons = expected_daemon_pods(pool, node, daemon_sets)
     daemons = daemon_overhead(pods, expected_daemons)
+    # A device plugin that is restarting advertises less than the running Pods already have.
+    in_use = total_requests(pod for pod in pods if pod.phase == "Running")
+    devices = {name: amount for name, amount in in_use.items() if is_extended(name)}
+    actual, planned = max_resources(node.allocatable or {}, devices), claim.allocatable or {}
     reduced, clamped = clamp_requests(
         {**wanted, PODS_RESOURCE: Fraction(census.counted)},
         {**daemons, PODS_RESOURCE: Fraction(len(daemon_requests(pods, expected_daemons)))},
-        claim.allocatable,
-        node.allocatable,
+        planned,
+        actual,
     )
     requests: Resources = {name: reduced[name] for name in wanted}
     if clamped.outcome is ClampOutcome.BAND_EXCEEDED:
@@ -79,8 +85,15 @@ def compute_placeholder_size(
         if any(
             largest.get(c.resource, 0) > c.limit + (c.band or Fraction(0)) for c in clamped.cuts
         ):
-            requests, clamped = wanted, replace(clamped, outcome=ClampOutcome.REFUSED)
-    return PlaceholderSize(requests, daemons, clamped, census)
+            requests = _with_whole_devices(wanted, clamped.cuts)
+            clamped = replace(clamped, outcome=ClampOutcome.REFUSED)
+    shared = {k: v for k, v in actual.items() if is_extended(k) and v > planned.get(k, 0)}
+    return PlaceholderSize(requests, daemons, clamped, census, shared)
+
+
+def _with_whole_devices(wanted: Resources, cuts: Iterable[ClampedResource]) -> Resources:
+    """Return the full requests, except that slices of a device do not count as one device each."""
+    return {**wanted, **{cut.resource: cut.limit for cut in cuts if cut.is_shared_device}}
 
 
 def unlisted_extended_resources(claim: Claim, requests: Resources) -> list[str]:
@@ -128,6 +141,8 @@ class ClampOutcome(StrEnum):
     # estimate of the node size does not explain a larger reduction, so something else is wrong too.
     BAND_EXCEEDED = "bandExceeded"
     """The requests had to be reduced by an unexpectedly large amount to fit on a new node."""
+    ENLARGED = "enlarged"
+    """The requests were not reduced, because the NodePool may allow a larger node."""
     REFUSED = "refused"
     """The requests were not reduced, because the largest Pod would not fit on a node of the same type.
 
@@ -152,6 +167,16 @@ class ClampedResource:
     def shortfall(self) -> Quantity:
         """The amount that the Pods request beyond what a new node of the same type offers."""
         return self.wanted - self.limit
+
+    @property
+    def is_shared_device(self) -> bool:
+        """Whether the old Node offers more of this device than the instance has, as with time-slicing."""
+        return is_extended(self.resource) and (self.band or _ZERO) > 0
+
+    @property
+    def beyond_band(self) -> Quantity:
+        """The part of the shortfall that even a node exactly like the old one would have."""
+        return max(self.shortfall - (self.band or _ZERO), _ZERO)
 
     @property
     def exceeds_band(self) -> bool:
@@ -196,8 +221,8 @@ def clamp_requests(
         return wanted, ClampResult()
     # If the DaemonSets use up a wanted resource, leave all requests unchanged. Capping that request at
     # zero would let the placeholder Pod fit anywhere and reserve nothing.
-    if any(cut.limit == _ZERO for cut in cuts):
-        return wanted, ClampResult(ClampOutcome.REFUSED, cuts)
+    if any(cut.limit == _ZERO and not cut.is_shared_device for cut in cuts):
+        return _with_whole_devices(wanted, cuts), ClampResult(ClampOutcome.REFUSED, cuts)
     exceeded = any(cut.exceeds_band for cut in cuts)
     outcome = ClampOutcome.BAND_EXCEEDED if exceeded else ClampOutcome.CLAMPED
     return {**wanted, **{cut.resource: cut.limit for cut in cuts}}, ClampResult(outcome, cuts)

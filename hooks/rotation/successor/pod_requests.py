@@ -12,17 +12,13 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Final
 
-from hooks import names
-from hooks.rotation.model.pods import Container, Pod
+from hooks.rotation.model.pods import Container, Pod, is_node_pinned
 from hooks.rotation.model.quantity import Quantity, Resources
-from hooks.rotation.model.selectors import Requirement
 from hooks.values import value_class
 
 FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"
 """The name of the ``pods`` resource. Each Pod uses one unit of it, but no Pod can request it."""
-_NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
-"""The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
 
 class PodSkipReason(StrEnum):
@@ -186,35 +182,6 @@ def pod_skip_reason(pod: Pod) -> PodSkipReason | None:
         (pod.mirror or pod.controller_kind == "Node", PodSkipReason.MIRROR),
         (pod.phase in FINISHED_PHASES, PodSkipReason.FINISHED),
         (terminating, PodSkipReason.TERMINATING),
-        (_is_node_pinned(pod), PodSkipReason.NODE_PINNED),
+        (is_node_pinned(pod), PodSkipReason.NODE_PINNED),
     )
     return next((reason for applies, reason in reasons if applies), None)
-
-
-def _is_node_pinned(pod: Pod) -> bool:
-    """Return whether the Pod's node selector or node affinity restricts the Pod to a single named node."""
-    placed_by_hand = pod.assigned_at_creation and not pod.controller_kind
-    if placed_by_hand or names.HOSTNAME_LABEL in pod.node_selector:
-        return True
-    # A term without expressions matches no node, so ignore it.
-    terms = [_named_nodes(term) for term in pod.required_node_terms if term]
-    hosts = {host for term in terms for host in term or ()}
-    # A Pod that allows a second node, or has an affinity term that names no node, is not pinned.
-    # Capacity is then reserved for the Pod on the new node, because reserving too little is worse than
-    # reserving too much.
-    return None not in terms and len(hosts) == 1
-
-
-def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | None:
-    """Return the nodes that a node affinity term selects by name, or None if the term names no node.
-
-    Each node is a (key, value) pair, such as ``("metadata.name", "node-1")``.
-    """
-    named = [
-        frozenset((requirement.key, value) for value in requirement.values)
-        for requirement in term
-        if requirement.key in _NODE_NAME_KEYS and requirement.operator == "In"
-    ]
-    # A node's name can differ from its hostname label, so a list of names cannot be intersected with a
-    # list of hostnames. If the term has both, use the shorter list.
-    return min(named, key=len, default=None)

@@ -79,6 +79,7 @@ PINNED = [
     "PlaceholderOnCandidate",
     "HostNotReady",
     "HostNotInitialized",
+    "HostUnhealthy",
     "HostTaken",
     "HostDue",
     "PodDoesNotFit",

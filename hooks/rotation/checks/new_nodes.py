@@ -1,0 +1,89 @@
+"""Finds the nodes that Karpenter has launched for a surge, and explains why they cannot take Pods."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from hooks.rotation.checks.daemons import daemon_hazard
+from hooks.rotation.checks.pre_delete import check_pods_fit, created_during_attempt
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.successor.node_fit import AvoidReason, Host, capacity_failure
+from hooks.rotation.successor.node_health import health_problem
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.taints import first_untolerated_taint, placeholder_tolerations
+
+_MAX_NODES: Final = 5
+
+
+def _possible_successors(obs: Observation, old: Claim) -> list[Claim]:
+    """Return the few NodeClaims on which Karpenter most likely expects the placeholder Pod to run."""
+    taken = {node.name for node in obs.nodes if node.marked}
+    # Karpenter launches nothing for a Pod that fits on an uninitialized node, however old that node is.
+    found = [
+        claim
+        for claim in obs.claims
+        if (created_during_attempt(claim, old) or not claim.initialized)
+        and not (claim.deleting or claim.node_name in taken or claim.name == old.name)
+    ]
+    found.sort(key=lambda c: (not created_during_attempt(c, old), c.initialized, c.created, c.name))
+    return found[:_MAX_NODES]
+
+
+def is_node_launched_for(placeholder: Pod, obs: Observation, reader: Reader, old: Claim) -> bool:
+    """Return whether Karpenter has launched a node that has room for the placeholder Pod."""
+    for cached in _possible_successors(obs, old):
+        claim = reader.claim(cached.name)
+        # Until the DaemonSets have their Pods, the requests may seem to fit on the old instance type.
+        if claim is not None and claim.instance_type != old.instance_type:
+            pods = reader.pods_on(claim.node_name) if claim.node_name else ()
+            host = Host(Node(claim.name, allocatable=claim.allocatable), pods)
+            if capacity_failure((placeholder,), host) is None:
+                return True
+    return False
+
+
+def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
+    """Return why the node that should replace ``old`` cannot take Pods, or "" if that is not known."""
+    recorded = [claim for claim in obs.claims if claim.name == old.surge_claim != old.name]
+    with suppress(ReadError):
+        for cached in recorded or _possible_successors(obs, old):
+            new = reader.claim(cached.name)
+            if new is not None and (problem := _problem_of(new, obs, reader, old)):
+                return problem
+    return ""
+
+
+def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str:
+    node = reader.node(new.node_name) if new.node_name else None
+    if node is None:
+        return (
+            f"The node of the new NodeClaim {new.name} has not joined the cluster. Check that"
+            " NodeClaim's conditions and Karpenter's log"
+        )
+    if not node.ready or node.unschedulable:
+        state = "cordoned" if node.ready else "not Ready"
+        return f"The new Node {node.name} is {state}. Check the Node's conditions and Events"
+    old_node = reader.node(old.node_name)
+    # A startup taint keeps the node uninitialized even if every Pod tolerates it.
+    pods = reschedulable_pods(reader.pods_on(old.node_name)) if new.initialized else ()
+    placeholder = Pod("", tolerations=placeholder_tolerations(obs.pool, node, pods))
+    taints = [
+        text for taint in node.taints if (text := first_untolerated_taint(placeholder, [taint]))
+    ]
+    if taints:
+        return (
+            f"The new Node {node.name} still has the taint {' and the taint '.join(taints)}. Check the"
+            " agent that should remove the taint, such as a storage or network driver"
+        )
+    if problem := health_problem(node, old_node):
+        return problem
+    misfit = check_pods_fit(reader, obs.pool, old, node)
+    # A full node may have been launched for other Pods.
+    if misfit and misfit.cause is not AvoidReason.UNPREPARED and new.name != old.surge_claim:
+        return ""
+    found = daemon_hazard(reader, old, node), misfit
+    return ". ".join(each.detail for each in found if each is not None)
