@@ -138,6 +138,23 @@ def test_slices_that_never_come_are_named(stage: Pools, slices: str) -> None:
         assert (new in message, GPU in message) == (True, True)
 
 
+@pytest.mark.slow
+def test_a_daemon_set_may_use_a_slice_of_the_only_gpu(stage: Pools) -> None:
+    old = _share_a_gpu(stage)
+    _advertise(stage, old, {GPU: "9"})
+    resources = {"requests": {GPU: "1"}, "limits": {GPU: "1"}}
+    monitor = {"name": "monitor", "image": "monitor", "resources": resources}
+    stage.api.apply_objects(lodgers("pa", "agent", "", None, containers=[monitor]))
+    stage.pause(10)
+    stage.renew()
+    new = _next_node(stage)
+    stage.pause(40)
+    assert _nodes(stage) == {old, new}
+    _advertise(stage, new, {GPU: "9"})
+    stage.pause(60)
+    assert (_nodes(stage), _warnings(stage), stage.pods("Pending")) == ({new}, set(), [])
+
+
 def _outgrow(stage: Pools, *rules: Object) -> None:
     """Fill a node with 4 CPUs, add a DaemonSet, and give the NodePool these requirements."""
     world = stage.pool()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from fractions import Fraction
 
 import pytest
 from hypothesis import given
@@ -173,6 +174,14 @@ def test_the_placeholder_never_exceeds_the_limit_nor_the_need(
 ) -> None:
     requests, outcome = clamp_requests(wanted, daemons, planned, actual)
     assert requests.keys() == wanted.keys()
+    gpu = "nvidia.com/gpu"
+    if gpu in wanted and gpu in planned and actual.get(gpu, 0) > planned[gpu]:
+        # Karpenter would take each slice for a whole GPU, so slices are cut whatever the outcome is.
+        assert requests[gpu] == min(
+            wanted[gpu], max(planned[gpu] - daemons.get(gpu, 0), Fraction(0))
+        )
+        requests = {name: amount for name, amount in requests.items() if name != gpu}
+        wanted = {name: wanted[name] for name in requests}
     if outcome.outcome is ClampOutcome.REFUSED:
         assert requests == wanted
         return
