@@ -24,6 +24,7 @@ from forecast.model.safety_status import (
 )
 from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
+from forecast.wording import counted
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.durations import format_human_duration
@@ -133,7 +134,9 @@ def build_report(
         for each in check_result.figures
         if each.life and (change := each.life.by_calendar)
     )
-    notes += _assumption_notes(cluster.fleet, forecast, alone)
+    notes += _assumption_notes(forecast, alone)
+    if cluster.fleet.graceful_drain:
+        notes += map(Note, _graceful_drain_notes(cluster.fleet, comparison))
     if untested:
         text = (
             "The plan has too many nodes to test policy changes for these NodePools: "
@@ -145,7 +148,7 @@ def build_report(
     return Report(cluster.fleet, forecast, findings, notes, alone, comparison, risks)
 
 
-def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
+def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:
     if plan.assumed.job_time is None and plan.awaits_jobs:
         yield JOB_NOTE
     if alone.until < plan.until:
@@ -153,9 +156,33 @@ def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"
             f" comparison cover only {format_human_duration(alone.assumed.span)}."
         )
-    if fleet.graceful_drain and not fleet.policies:
-        yield Note(
-            "The graceful drain is installed, but the figures for Karpenter alone ignore it."
+
+
+def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]:
+    rules = fleet.drain_rules
+    if rules.is_preview:
+        setting = "on" if rules.terms.protect_last_replica else "off"
+        sides = "" if fleet.policies else " The figures for Karpenter alone include it."
+        yield f"This forecast previews the graceful drain, with protectLastReplica {setting}.{sides}"
+    elif not fleet.policies:
+        yield "The graceful drain is installed, but the figures for Karpenter alone ignore it."
+        return
+    elif not rules.has_settings:
+        yield (
+            f"The input lacks the ConfigMap {names.NAMESPACE}/{names.DRAIN_CONFIG_MAP}, so the"
+            " forecast assumes the graceful drain's default settings."
+        )
+    lacking = [
+        kind
+        for pods in comparison.replicas.values()
+        if len(pods) == 1 or rules.terms.protect_last_replica
+        if (kind := fleet.protection_of(pods[0].pod).lacks)
+    ]
+    if lacking:
+        yield (
+            f"For {counted(len(lacking), 'Deployment')}, the forecast cannot tell whether the graceful"
+            f" drain applies, and assumes that it does not. Add {','.join(sorted(set(lacking)))} to"
+            " the kubectl command that makes your dump."
         )
 
 

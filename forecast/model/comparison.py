@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from forecast.model.drains import Drain, busiest_moment, drains_of
 from forecast.model.fleet import Fleet
+from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import expected_end
 from forecast.model.moves import Outage, PodMove, moves_of, outages_of
 from forecast.model.plan import Plan
@@ -118,12 +119,15 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         expiries[name] = list(drains_of(each.lives, alone, policy))
         if name in governed:
             rotations[name] = list(drains_of(governed[name].lives, alone, policy))
-    without = _side(expiries, replicas, hours, ends, graceful_drain=False)
+    protections = {
+        workload: fleet.protection_of(pods[0].pod) for workload, pods in replicas.items()
+    }
+    # Without a policy, there is no other side on which to show a preview of the graceful drain.
+    shows_preview = fleet.drain_rules.is_preview and not fleet.policies
+    without = _side(expiries, replicas, hours, ends, protections if shows_preview else {})
     if not fleet.policies:
         return Comparison(hours, without, None, replicas, ends)
-    planned = _side(
-        expiries | rotations, replicas, hours, ends, graceful_drain=fleet.graceful_drain
-    )
+    planned = _side(expiries | rotations, replicas, hours, ends, protections)
     return Comparison(hours, without, planned, replicas, ends)
 
 
@@ -132,15 +136,14 @@ def _side(
     replicas: Replicas,
     hours: WorkingHours,
     job_ends: Mapping[str, datetime],
-    *,
-    graceful_drain: bool,
+    protections: Mapping[Workload, Protection],
 ) -> Side:
     drains = sorted((d for each in by_pool.values() for d in each), key=lambda drain: drain.start)
     by_origin = defaultdict(list)
     for drain in drains:
         by_origin[drain.life.origin].append(drain)
     moves = {
-        workload: moves_of(workload, pods, by_origin, graceful_drain=graceful_drain)
+        workload: moves_of(workload, pods, by_origin, protections.get(workload, Protection()))
         for workload, pods in replicas.items()
     }
     outages = sorted(

@@ -5,10 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from itertools import islice
 
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
+from forecast.model.graceful_drain import DrainRules, Protection
+from hooks.drain.model import Deployment
 from hooks.lazy import lazy
+from hooks.rotation.checks.budgets import deployment_name
+from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
@@ -38,6 +43,11 @@ class Fleet:
     volumes: Mapping[tuple[str, Volume], Volume] = field(default_factory=dict)
     """Volumes with their PersistentVolume details, keyed by namespace and the volume in the Pod spec."""
     graceful_drain: bool = False
+    drain_rules: DrainRules = field(default_factory=DrainRules)
+    deployments: Mapping[tuple[str, str], Deployment] = field(default_factory=dict)
+    """The Deployments as the eviction webhook sees them, by namespace and name."""
+    single_node_claims: Mapping[tuple[str, str], bool] = field(default_factory=dict)
+    """Whether only one node can mount each PersistentVolumeClaim, by namespace and name."""
     suspended: bool = False
     controllers: Mapping[ControllerKey, Controller] = field(default_factory=dict)
     """The Deployments, ReplicaSets, StatefulSets and Jobs in the input."""
@@ -210,10 +220,26 @@ class Fleet:
         return None
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
-        """Return whether the eviction webhook restarts the Deployment instead of letting a Pod be evicted.
+        """Return whether the eviction webhook restarts the Deployment instead of allowing an eviction."""
+        return self.graceful_drain and self._protection(namespace, deployment).rolls
 
-        The forecast assumes that this is true for every Deployment if the eviction webhook is installed.
-        """
-        # A rolling restart starts the new Pod first. The snapshot does not keep a Deployment's strategy.
-        del namespace, deployment
-        return self.graceful_drain
+    def protection_of(self, pod: Pod) -> Protection:
+        """Return what the graceful drain does for the Pod's Deployment when Karpenter drains its node."""
+        if not self.graceful_drain or not (name := deployment_name(pod)):
+            return Protection()
+        if not any(pods_to_drain((pod,))):
+            return Protection(why_not="Karpenter stops the Pod without an eviction")
+        claims = (volume.claim for volume in pod.volumes if volume.claim and not volume.ephemeral)
+        return self._protection(pod.namespace, name, *claims)
+
+    def _protection(self, namespace: str, name: str, *claims: str) -> Protection:
+        deployment = self.deployments.get((namespace, name))
+        if deployment and claims:
+            # An admission webhook may have added a volume that the template lacks.
+            deployment = replace(deployment, claims=claims)
+        return self.drain_rules.protection(
+            namespace, deployment, partial(self._is_single_node, namespace)
+        )
+
+    def _is_single_node(self, namespace: str, claim: str) -> bool | None:
+        return self.single_node_claims.get((namespace, claim))

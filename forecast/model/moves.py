@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
 
 from forecast.model.drains import Drain
+from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import protection_period
 from forecast.model.replicas import Replica
 from forecast.model.simulated_node import SimulatedNode
@@ -63,16 +64,12 @@ def moves_of(
     workload: Workload,
     replicas: Sequence[Replica],
     drains: Mapping[str, Sequence[Drain]],
-    *,
-    graceful_drain: bool,
+    protection: Protection,
 ) -> list[PodMove]:
     """Return the moves of a workload's Pods, in the order of the drains.
 
     ``drains`` has the drains of each existing node and of its replacements, by NodeClaim name.
     """
-    is_single = workload.kind in {"Deployment", "ReplicaSet"} and len(replicas) == 1
-    # The eviction webhook is not called for kube-system.
-    is_rolled = graceful_drain and is_single and workload.namespace != "kube-system"
     turns = sorted(
         (
             (drain, replica)
@@ -92,18 +89,36 @@ def moves_of(
         started = replica.pod.started if before is None else before.back
         budget_returns = returns[replica.budgets[0].name] if replica.budgets else []
         evictable = _protection_end(replica, drain, started)
-        if evictable is not None and is_rolled and replica.pod.ready:
+        allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
+        if evictable and protection.rolls and replica.pod.ready:
             ready = add_clamped(max(evictable, drain.capacity_at), POD_START)
-            move = _move(replica, drain, ready)
-            move = move._replace(how="rolled", back=ready) if move.how == "evicted" else move
+            given_up = max(allowed or ready, add_clamped(evictable, protection.timeout))
+            move = _move(replica, drain, min(ready, given_up))
+            if move.how == "evicted":
+                move = move._replace(how="rolled" if move.left == ready else "evicted", back=ready)
         else:
-            allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
+            if allowed and protection.keeps_last and replica.pod.ready:
+                relieved = _replacement_ready(replica, replicas, last, allowed)
+                allowed = min(relieved, add_clamped(allowed, protection.timeout))
             move = _move(replica, drain, allowed)
         if move.back is not None:
             insort(budget_returns, move.back)
         moves.append(move)
         last[replica.pod.name] = move
     return moves
+
+
+def _replacement_ready(
+    replica: Replica, replicas: Sequence[Replica], last: Mapping[str, PodMove], at: datetime
+) -> datetime:
+    """Return the first time from ``at`` on at which another Pod of the workload is Ready."""
+    returns = []
+    for other in (each for each in replicas if each is not replica and each.pod.ready):
+        move = last.get(other.pod.name)
+        if not (move and move.left and move.back and move.left <= at < move.back):
+            return at
+        returns.append(move.back)
+    return min(returns, default=at)
 
 
 def _protection_end(replica: Replica, drain: Drain, started: object) -> datetime | None:

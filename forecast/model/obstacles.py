@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -27,10 +27,6 @@ SINGLE_REPLICA_MEANING: Final = Meaning(
     "a Deployment has only one replica",
     "the Deployment will be down during the drain until its new Pod is Ready",
 )
-SINGLE_REPLICA_ADVICE: Final = (
-    "Run two replicas of the Deployment, or install noderotation's optional eviction webhook, which"
-    " starts the new Pod before the old Pod is evicted."
-)
 
 
 @value_class
@@ -46,29 +42,38 @@ class Obstacle:
     """All Pods that the problem is about, as ``namespace/name``. ``detail`` may name only the first few."""
 
 
-def single_replicas(fleet: Fleet) -> frozenset[str]:
-    """Return ``namespace/name`` for each Pod that is the only replica of its Deployment.
+def single_replicas(fleet: Fleet) -> Mapping[str, str]:
+    """Return the Pods that are the only replica of their Deployment, unless the graceful drain helps.
 
-    Evicting such a Pod causes downtime. The set is empty if the eviction webhook is installed.
+    The keys are ``namespace/name``. A value says why an installed graceful drain does not help.
     """
-    # The eviction webhook (the graceful drain) starts a new Pod first, so there is no downtime.
+    by_owner = defaultdict(list)
+    for pods in fleet.pods.values():
+        for pod in reschedulable_pods(pods):
+            if pod.controller_kind == "ReplicaSet":
+                by_owner[workloads_of((pod,), ())].append(pod)
+    alone = {pod.key: fleet.protection_of(pod) for pod, *others in by_owner.values() if not others}
+    return {key: each.why_not for key, each in alone.items() if not each.rolls}
+
+
+def single_replica_advice(fleet: Fleet) -> str:
+    """Return what to do about a Deployment whose only Pod is down during a drain."""
     if fleet.graceful_drain:
-        return frozenset()
-    owners = {
-        pod.key: workloads_of((pod,), ())
-        for pods in fleet.pods.values()
-        for pod in reschedulable_pods(pods)
-        if pod.controller_kind == "ReplicaSet"
-    }
-    replica_counts = Counter(owners.values())
-    return frozenset(key for key, owner in owners.items() if replica_counts[owner] == 1)
+        return (
+            "Run two replicas of the Deployment, make it meet the graceful drain's requirements"
+            " (docs/drain.md), or choose maintenance windows in which the downtime is acceptable."
+        )
+    return (
+        "Run two replicas of the Deployment, or install noderotation's optional eviction webhook, which"
+        " starts the new Pod before the old Pod is evicted."
+    )
 
 
 def find_obstacles(
     fleet: Fleet,
     policy: Policy | None,
     nodes: Sequence[SimulatedNode],
-    single_replica_pods: frozenset[str],
+    single_replica_pods: Mapping[str, str],
     until: datetime,
 ) -> Iterator[Obstacle]:
     """Yield the problems that will affect the rotation of one NodePool's existing ``nodes``.
@@ -113,7 +118,10 @@ def find_obstacles(
                 node.load.held.keys(),
             )
         if only_replicas := [key for key in pods if key in single_replica_pods]:
-            listed = join_first([f"Pod {key}" for key in only_replicas])
+            why = single_replica_pods
+            listed = join_first(
+                [f"Pod {key} ({why[key]})" if why[key] else f"Pod {key}" for key in only_replicas]
+            )
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
@@ -121,7 +129,7 @@ def find_obstacles(
                 f"Evicting {listed} leaves its Deployment with no running Pod."
                 if len(only_replicas) == 1
                 else f"Evicting these Pods leaves their Deployments with no running Pod: {listed}.",
-                SINGLE_REPLICA_ADVICE,
+                single_replica_advice(fleet),
                 only_replicas,
             )
 

@@ -30,6 +30,7 @@ POD_WITHOUT_OWNER: Final = "PodWithoutOwner"
 JOB_INTERRUPTED: Final = "JobInterrupted"
 PDB_EXHAUSTED: Final = "PDBExhausted"
 GRACE_PERIOD_TOO_LONG: Final = "PodGracePeriodTooLong"
+REPLICAS_ON_ONE_NODE: Final = "ReplicasOnOneNode"
 SINGLE_STATEFUL_POD: Final = "SingleStatefulPod"
 DATABASE_PRIMARY: Final = "DatabasePrimary"
 EXPLANATIONS: Final = MappingProxyType(
@@ -69,6 +70,17 @@ EXPLANATIONS: Final = MappingProxyType(
             (
                 "Raise terminationGracePeriod in the NodePool's template above the Pod's"
                 " terminationGracePeriodSeconds, or lower the Pod's value."
+            ),
+        ),
+        REPLICAS_ON_ONE_NODE: (
+            Meaning(
+                "all Ready replicas of a workload are on one node",
+                "a drain evicts them together, and the workload is down until a new Pod is Ready",
+            ),
+            (
+                "Add a PodDisruptionBudget that keeps one Pod, and spread the Pods with"
+                " topologySpreadConstraints. For a Deployment, the graceful drain's setting"
+                " protectLastReplica also keeps one Pod."
             ),
         ),
         SINGLE_STATEFUL_POD: (
@@ -136,6 +148,7 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
                 if replica.pod.key not in named and not workload.finite:
                     found += _eviction_risks(replica, is_planned=replica.claim.pool in policies)
                 risks += (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
+        risks += (r for r in _one_node_risks(fleet, workload, replicas) if r.claim.name in claims)
         for move in comparison.expected.moves[workload] if workload.finite else ():
             claim = claims.get(move.drain.life.origin)
             if claim and _may_interrupt(fleet, plan, policies.get(claim.pool), move):
@@ -154,6 +167,25 @@ def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
         own, allowed = format_human_duration(pod.grace), format_human_duration(grace)
         detail = f"has a grace period of {own}, and its node allows {allowed}"
         yield PodRisk(GRACE_PERIOD_TOO_LONG, pod, claim, detail)
+
+
+def _one_node_risks(
+    fleet: Fleet, workload: Workload, replicas: Sequence[Replica]
+) -> Iterator[PodRisk]:
+    """Yield one risk, for the first Pod, if nothing keeps one drain from evicting all of several replicas."""
+    ready = [each for each in replicas if each.pod.ready]
+    if workload.finite or len(ready) <= 1 or len({each.pod.node_name for each in ready}) > 1:
+        return
+    if any(
+        each.has_role_pdb or any(pdb.allowed < len(ready) for pdb in each.budgets) for each in ready
+    ):
+        return
+    pod, claim = ready[0].pod, ready[0].claim
+    protection = fleet.protection_of(pod)
+    if claim is not None and not (protection.keeps_last or protection.rolls):
+        detail = f"is on the node that has all {len(ready)} Ready Pods of {workload.title}"
+        why_not = protection.why_not and f" ({protection.why_not})"
+        yield PodRisk(REPLICAS_ON_ONE_NODE, pod, claim, detail + why_not)
 
 
 def _workload_risks(

@@ -93,6 +93,16 @@ what_if_flags: Final = combined(
             "preview what will happen once you turn rotations on."
         ),
     ),
+    click.option(
+        "--graceful-drain",
+        is_flag=True,
+        help="Forecast as if the graceful drain (the eviction webhook) were installed.",
+    ),
+    click.option(
+        "--protect-last-replica",
+        is_flag=True,
+        help="Like --graceful-drain, with the setting protectLastReplica turned on.",
+    ),
     file_arguments,
 )
 """``plan`` and ``page`` have these flags in addition to ``forecast_flags``."""

@@ -17,6 +17,7 @@ from typing import Final, TypeVar
 from typing_extensions import override
 
 from forecast.model.fleet import Fleet
+from forecast.model.graceful_drain import Protection
 from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.cluster.resources import UNFINISHED
@@ -26,6 +27,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
+from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.listing import KINDS, Listing, Query, pods_on_query
 from noderotation.inputs.snapshot import AUTOSCALER
 
@@ -41,12 +43,22 @@ def read_all_pools(listing: Listing) -> Snapshot:
     with gc_disabled():
         for kind in KINDS:
             listing.read(Query(kind, fields=UNFINISHED if kind == "Pod" else ""))
+        _read_drain_settings(listing)
         snapshot = listing.objects.build()
         wanted = set(_finished_pod_queries(snapshot.fleet))
         if not wanted:
             return snapshot
         listing.read_cheaply(wanted)
         return listing.objects.build()
+
+
+def _read_drain_settings(listing: Listing) -> None:
+    if listing.objects.graceful_drain:
+        listing.read(Query("ConfigMap", names.NAMESPACE, names.DRAIN_CONFIG_MAP))
+        listing.read(Query("Deployment", names.NAMESPACE, names.EVICTION_SERVER))
+        listing.read(Query(WEBHOOKS, name=names.WEBHOOK_CONFIGURATION))
+        if listing.objects.drain.rules().needs_namespaces:
+            listing.read(Query("Namespace"))
 
 
 def _finished_pod_queries(fleet: Fleet) -> Iterator[Query]:
@@ -80,6 +92,7 @@ class OnDemandReader:
         listing.read(_PLACEHOLDERS)
         if not listing.objects.graceful_drain:
             listing.read(_EVICTION_SERVERS)
+        _read_drain_settings(listing)
         self.snapshot = listing.objects.build()
         """The objects that have been read so far. They include all NodePools and RotationPolicies."""
 
@@ -200,6 +213,16 @@ class RecordingFleet(Fleet):
         if name := self.volume_name(pod.namespace, volume.claim):
             self.asked.add(Query("PersistentVolume", name=name))
         return super().volume(pod, volume)
+
+    @override
+    def _protection(self, namespace: str, name: str, *claims: str) -> Protection:
+        self.asked.add(Query("Deployment", namespace, name))
+        return super()._protection(namespace, name, *claims)
+
+    @override
+    def _is_single_node(self, namespace: str, claim: str) -> bool | None:
+        self.asked.add(Query("PersistentVolumeClaim", namespace, claim))
+        return super()._is_single_node(namespace, claim)
 
 
 @contextmanager

@@ -21,7 +21,7 @@ from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
-    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,hpa,deploy,sts,jobs,rotationpolicies"
+    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,hpa,deploy,sts,jobs,pvc,rotationpolicies"
     " -A -o json"
 )
 
@@ -41,6 +41,8 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
             f"start time."
         )
         now = newest.replace(microsecond=0)
+    if source.graceful_drain or source.protect_last_replica:
+        loaded = _with_graceful_drain(loaded, source)
     if source.as_if_active:
         loaded = _as_if_active(loaded)
         notes.append(
@@ -74,6 +76,13 @@ def _from_files(source: Source, notes: list[str]) -> Snapshot:
 def _from_cluster(source: Source, notes: list[str]) -> Snapshot:
     with open_listing(source, notes) as listing:
         return read_all_pools(listing)
+
+
+def _with_graceful_drain(loaded: Snapshot, source: Source) -> Snapshot:
+    rules = replace(loaded.fleet.drain_rules, is_preview=True)
+    if source.protect_last_replica:
+        rules = replace(rules, terms=replace(rules.terms, protect_last_replica=True))
+    return replace(loaded, fleet=replace(loaded.fleet, graceful_drain=True, drain_rules=rules))
 
 
 def _as_if_active(loaded: Snapshot) -> Snapshot:

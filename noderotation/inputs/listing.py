@@ -21,6 +21,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
 from noderotation.inputs.documents import Document, Json
+from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
 
 if TYPE_CHECKING:
@@ -44,6 +45,14 @@ KINDS: Final = {
     "PersistentVolume": resources.PERSISTENTVOLUMES,
     "DecoratorController": resources.DECORATORCONTROLLERS,
 }
+_RESOURCES: Final = KINDS | {
+    "ConfigMap": resources.Resource("/api/v1", "configmaps"),
+    "Namespace": resources.Resource("/api/v1", "namespaces"),
+    WEBHOOKS: resources.Resource(
+        "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
+    ),
+}
+"""``KINDS``, and the kinds that are read only if the graceful drain is installed."""
 REQUIRED_KINDS: Final = frozenset({names.POLICY_KIND, "NodePool", "NodeClaim"})
 _NOT_INSTALLED: Final = "noderotation is not installed: the cluster has no RotationPolicy CRD."
 _REQUEST_COST: Final = 5_000
@@ -190,7 +199,7 @@ class Listing:
 
     def _add(self, kind: str, items: Iterable[Json]) -> int:
         """Parse those of the objects that are new, and return the number of all."""
-        count, version = 0, KINDS[kind].api_version
+        count, version = 0, _RESOURCES[kind].api_version
         for count, item in enumerate(items, 1):
             if count == 1:
                 self._sizes[kind].append(len(json.dumps(item, separators=(",", ":"))))
@@ -208,14 +217,14 @@ class Listing:
         # The API server checks permissions first, so it also refuses to list a kind that does not exist.
         try:
             with suppress(Refused):
-                self._connection.page(KINDS[kind].group_path, {})
+                self._connection.page(_RESOURCES[kind].group_path, {})
         except NotServed:
             return False
         return True
 
     @contextmanager
     def _if_permitted(self, query: Query) -> Iterator[None]:
-        kind, plural = query.kind, KINDS[query.kind].plural
+        kind, plural = query.kind, _RESOURCES[query.kind].plural
         try:
             yield
         except NotServed as error:
@@ -223,7 +232,7 @@ class Listing:
                 self._notes.append(_NOT_INSTALLED)
             elif kind in self._required:
                 raise NotServed(
-                    f"The cluster does not serve {plural} in {KINDS[kind].api_version}. Check that the"
+                    f"The cluster does not serve {plural} in {_RESOURCES[kind].api_version}. Check that the"
                     " CustomResourceDefinition is installed."
                 ) from error
             self._answered.add(Query(kind))
@@ -243,4 +252,4 @@ class Listing:
 
 
 def _path(query: Query) -> str:
-    return KINDS[query.kind].collection_path(query.namespace or None)
+    return _RESOURCES[query.kind].collection_path(query.namespace or None)

@@ -29,6 +29,7 @@ from hooks.rotation.steps.registration import registers_again_since
 from noderotation.console import InputError
 from noderotation.inputs.check_inputs import inputs_of, parse_document
 from noderotation.inputs.documents import Document, Json, mapping_at
+from noderotation.inputs.drain_objects import DrainObjects
 
 
 def _parse_pdb(value: Json) -> Budget:
@@ -94,6 +95,7 @@ class SnapshotBuilder:
         self._others: list[Document] = []
         self._notes: list[str] = []
         self._timestamps: set[str] = set()
+        self.drain = DrainObjects()
         self.lists_autoscalers = False
         """Whether an input without HorizontalPodAutoscalers shows that the cluster has none."""
 
@@ -113,6 +115,8 @@ class SnapshotBuilder:
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
         self._timestamps.update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
+        if self.drain.add(kind, key, document):
+            return
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
             self._by_kind[f"{kind} limit"][key] = limit
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
@@ -140,7 +144,7 @@ class SnapshotBuilder:
         inputs = inputs_of((*self._policies.values(), *self._others))
         pools = tuple(_with_registration(pool, inputs.claims) for pool in inputs.pools)
         inputs = replace(inputs, pools=pools)
-        fleet = _build_fleet(inputs, by_kind)
+        fleet = _build_fleet(inputs, by_kind, self.drain)
         if by_kind[AUTOSCALER] or self.lists_autoscalers:
             fleet = replace(fleet, scalers=tuple(by_kind[AUTOSCALER].values()))
         notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
@@ -193,7 +197,9 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     return replace(pool, not_registering=None, registered_since=since)
 
 
-def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> Fleet:
+def _build_fleet(
+    inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any]], drain: DrainObjects
+) -> Fleet:
     pods: list[Pod] = list(by_kind["Pod"].values())
     pods_by_node = defaultdict(list)
     for pod in pods:
@@ -220,6 +226,9 @@ def _build_fleet(inputs: Inputs, by_kind: Mapping[str, dict[tuple[str, str], Any
         daemons=tuple(by_kind["DaemonSet"].values()),
         volumes=dict(_resolve_volumes(pods, by_kind)),
         graceful_drain=_has_graceful_drain(by_kind),
+        drain_rules=drain.rules(),
+        deployments=dict(drain.deployments),
+        single_node_claims=dict(drain.single_node_claims),
         suspended=inputs.suspended,
         run_limits={
             (namespace, kind, name): limit

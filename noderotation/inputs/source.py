@@ -37,6 +37,8 @@ class Source(Access):
     recursive: bool = False
     at: str | None = None
     as_if_active: bool = False
+    graceful_drain: bool = False
+    protect_last_replica: bool = False
 
     def start(self) -> datetime:
         """Return the time given with ``--at``, or else the current time, in whole seconds."""

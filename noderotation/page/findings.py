@@ -11,7 +11,7 @@ from forecast.check_report import Row
 from forecast.model import causes, pod_risks
 from forecast.model.causes import Meaning
 from forecast.model.moves import Outage
-from forecast.model.obstacles import SINGLE_REPLICA, SINGLE_REPLICA_ADVICE, SINGLE_REPLICA_MEANING
+from forecast.model.obstacles import SINGLE_REPLICA, SINGLE_REPLICA_MEANING, single_replica_advice
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local
@@ -162,14 +162,19 @@ class _Groups:
         first: dict[Workload, Outage] = {}
         for outage in report.comparison.expected.outages:
             first.setdefault(outage.workload, outage)
+        named = {
+            risk.pod.key for risk in report.risks if risk.code == pod_risks.REPLICAS_ON_ONE_NODE
+        }
         for workload, outage in first.items():
+            if any(each.pod.key in named for each in report.comparison.replicas[workload]):
+                continue
             if outage.replicas > 1:
                 code, meaning, advice = "", _ALL_REPLICAS_MEANING, _ALL_REPLICAS_ADVICE
             elif workload.kind in {"Deployment", "ReplicaSet"} and outage.pool not in planned:
                 code, meaning, advice = (
                     SINGLE_REPLICA,
                     SINGLE_REPLICA_MEANING,
-                    SINGLE_REPLICA_ADVICE,
+                    single_replica_advice(report.fleet),
                 )
             else:
                 continue

@@ -17,7 +17,7 @@ from simulator.demo.run import AT_THE_LATEST
 from simulator.verdict.history import Change
 
 _KINDS: Final = frozenset(
-    {"RotationPolicy", "NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget"}
+    {"RotationPolicy", "NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget", "Deployment"}
 )
 _NOTE: Final = Note(
     "This plan was made before the demo injected faults and before administrators changed any node."
@@ -32,6 +32,7 @@ def page(history: Sequence[Change]) -> str:
         Document("the demo", dict(c.object)) for c in last.values() if c.type != "DELETED"
     )
     # The demo's servers are no Pods, so nothing else tells that the graceful drain is there.
-    read = replace(read, fleet=replace(read.fleet, graceful_drain=True))
+    rules = replace(read.fleet.drain_rules, has_settings=True)
+    read = replace(read, fleet=replace(read.fleet, graceful_drain=True, drain_rules=rules))
     made = build_report(read, schedule.INSTALLED, Assumptions(AT_THE_LATEST - schedule.INSTALLED))
     return render_html(replace(made, notes=[_NOTE, *made.notes]))

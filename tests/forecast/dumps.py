@@ -104,6 +104,15 @@ def pod(app: str, on: str, marks: Object | None = None, **spec: object) -> Objec
     }
 
 
+def deployment(app: str, marks: Object | None = None, **spec: object) -> Object:
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": app, "namespace": "shop", "annotations": marks or {}},
+        "spec": {"selector": {"matchLabels": {"app": app}}, **spec},
+    }
+
+
 def budget(app: str, unavailable: int = 0) -> Object:
     return {
         "apiVersion": "policy/v1",

@@ -27,6 +27,7 @@ from tests.forecast.dumps import (
     Object,
     at,
     budget,
+    deployment,
     node,
     planned,
     pod,
@@ -150,7 +151,7 @@ def test_a_pool_that_no_policy_selects_counts_on_both_sides_but_fails_no_plan() 
 
 @pytest.mark.parametrize("evidence", [WEBHOOK, EVICTION_SERVER])
 def test_an_installed_graceful_drain_is_counted_and_not_advised(evidence: Object) -> None:
-    plan = planned(policy(), *TOGETHER[:2], pod("till", "a"), evidence)
+    plan = planned(policy(), *TOGETHER[:2], pod("till", "a"), deployment("till"), evidence)
     assert (plan["outages"], outages(plan)) == ([], ["10:00-10:06"])
     assert "SingleReplica" not in [each["code"] for each in plan["findings"]]
 

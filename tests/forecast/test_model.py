@@ -11,6 +11,7 @@ from tests.forecast.dumps import (
     Object,
     at,
     budget,
+    deployment,
     node,
     ours,
     planned,
@@ -168,7 +169,7 @@ def test_a_strict_budget_makes_the_drain_take_its_whole_grace() -> None:
     [
         ([pod("web", "a")], ["SingleReplica"]),
         ([pod("web", "a"), pod("web", "elsewhere")], []),
-        ([pod("web", "a"), pod("noderotation-eviction", "elsewhere")], []),
+        ([pod("web", "a"), deployment("web"), pod("noderotation-eviction", "elsewhere")], []),
         (
             [pod("web", "a"), pod("web", "elsewhere"), budget("web")],
             ["DisruptionNotAllowed", "DrainForced"],

@@ -133,6 +133,7 @@ def test_values_reach_both_servers(shell: Shell) -> None:
         (f"image.digest=sha256:{'0' * 64}", f"Deployment/{HOOKS}", f"'{HOOKS}@sha256:000"),
         ("metacontroller.namespace=x", f"NetworkPolicy/{HOOKS}", "metadata.name': 'x'"),
         ("drain.rolloutTimeout=20m", "ConfigMap/noderotation-drain", "'rolloutTimeout': '20m'"),
+        ("drain.protectLastReplica=true", "ConfigMap/noderotation-drain", "LastReplica': 'true'"),
         ("monitoring.labels.release=x", "ServiceMonitor/noderotation", "'release': 'x'"),
         ("monitoring.prometheus.name=x", "NetworkPolicy/noderotation-metrics", "io/name': 'x'"),
     ],

@@ -46,9 +46,16 @@ _KINDS: Final = {one.kind: one for one in SERVED}
 
 
 class Shop:
-    """Deployment ``till`` with one Pod, which is Ready on Node ``n1`` when the test begins."""
+    """Deployment ``till`` whose Pods (by default one) are Ready on Node ``n1`` when the test begins."""
 
-    def __init__(self, *, registered: bool = True, ready_after: str = "20s") -> None:
+    def __init__(
+        self,
+        *,
+        registered: bool = True,
+        ready_after: str = "20s",
+        replicas: int = 1,
+        protect: bool = False,
+    ) -> None:
         """With a webhook, registered or not."""
         self.cluster = EmbeddedCluster(START, pace=PACE)
         self.store = self.cluster.store
@@ -56,6 +63,8 @@ class Shop:
         """The answer to each eviction."""
         self._registered = registered
         self._ready_after = ready_after
+        self._replicas = replicas
+        self._settings = {"NODEROTATION_PROTECT_LAST_REPLICA": str(protect).lower()}
         self._stack = ExitStack()
         self._hooks: HookServer | None = None
         self._webhook: EvictionServer | None = None
@@ -72,7 +81,7 @@ class Shop:
         self.start_webhook()
         self._install()
         self.node(OLD)
-        self._apply(_till(self._ready_after), _service())
+        self._apply(_till(self._ready_after, self._replicas), _service())
         self.wait(60)
         self.node(NEW)
         return self
@@ -134,7 +143,9 @@ class Shop:
     def start_webhook(self) -> None:
         """Start the server of the webhook."""
         now = self.cluster.clock.now
-        self._webhook = EvictionServer(self._new_api_server(), now, port=self._webhook_port)
+        self._webhook = EvictionServer(
+            self._new_api_server(), now, port=self._webhook_port, settings=self._settings
+        )
         self._webhook.__enter__()
         self.cluster.services[SERVICE] = self._webhook.url
 
@@ -212,8 +223,8 @@ class Shop:
             self.store.create(_KINDS[one["kind"]], one)
 
 
-def _till(ready_after: str) -> Obj:
-    deployment = workload(TILL, replicas=1) | {"kind": "Deployment"}
+def _till(ready_after: str, replicas: int) -> Obj:
+    deployment = workload(TILL, replicas=replicas) | {"kind": "Deployment"}
     template = deployment["spec"]["template"]["metadata"]
     template["annotations"] = {READY_AFTER: ready_after}
     return deployment

@@ -10,6 +10,7 @@ from hooks import names
 from simulator.cluster.controllers.kubelets import DEAD, KUBELET
 from simulator.cluster.objects import name_of
 from simulator.cluster.store.kinds import DEPLOYMENTS
+from simulator.verdict.queries import is_leaving, is_ready
 from tests.simulator.drains import NEW, OLD, SHOP, SPARE, TILL, Shop
 from tests.support.known_failures import KnownFailure, assert_no_problems
 
@@ -48,6 +49,18 @@ def test_a_webhook_that_is_away_holds_nobody_up() -> None:
         # The webhook fails open, so nothing is promised about the Pod's availability.
         assert shop.statuses == [DONE]
         assert set(shop.broken) <= set(GAP)
+
+
+@pytest.mark.parametrize("protect", [True, False])
+def test_of_three_replicas_on_one_node_one_stays_ready(*, protect: bool) -> None:
+    with Shop(replicas=3, protect=protect) as shop:
+        shop.drain(OLD)
+        ready = []
+        for _ in range(40):
+            ready.append(sum(is_ready(pod) and not is_leaving(pod) for pod in shop.pods()))
+            shop.wait(1)
+        assert min(ready) == int(protect)
+        assert {pod["spec"]["nodeName"] for pod in shop.pods()} == {NEW}
 
 
 def test_a_dry_run_writes_nothing() -> None:

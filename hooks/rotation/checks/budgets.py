@@ -102,10 +102,16 @@ def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, s
 
     ``is_rolled(namespace, deployment)`` returns whether the graceful drain applies to that Deployment.
     """
+    name, is_called = deployment_name(pod), pod.namespace not in names.UNPROTECTED_NAMESPACES
+    return (
+        budget.expected == 1 and name is not None and is_called and is_rolled(pod.namespace, name)
+    )
+
+
+def deployment_name(pod: Pod) -> str | None:
+    """Return the Deployment's name as the Pod's ReplicaSet implies it, or None if there is no Deployment."""
     # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
     in_deployment = (
         pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
     )
-    is_called = pod.namespace not in names.UNPROTECTED_NAMESPACES
-    eligible = budget.expected == 1 and in_deployment and is_called
-    return eligible and is_rolled(pod.namespace, pod.controller_name.rpartition("-")[0])
+    return pod.controller_name.rpartition("-")[0] if in_deployment else None

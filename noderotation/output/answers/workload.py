@@ -58,8 +58,9 @@ def one_workload(
         yield _protection(replicas)
     if selection.windows is not None:
         yield Items("window", list(window_sentences(report, selection)))
-    if any(move.how == "rolled" for move in comparison.expected.moves[workload]):
-        yield "This assumes that the graceful drain applies to the Deployment, which needs a rolling update."
+    protection = report.fleet.protection_of(replicas[0].pod)
+    if protection.why_not and comparison.expected.outages:
+        yield f"The plan does not count on the graceful drain, because {protection.why_not}."
     yield parts.fatal_findings(report)
     yield _move_table(report, selection, workload)
     yield parts.late_nodes(report)._replace(wanted=1)
