@@ -239,6 +239,8 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "placeholder",
         "placeholder_rejection",
         "pod_events",
+        "services",
+        "endpoint_nodes",
         "daemon_set",
         "daemon_sets",
         "is_rolled",

@@ -15,6 +15,7 @@ from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
 from simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
 from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
+from tests.scenarios.load_balancers import service
 from tests.scenarios.stage import Object
 from tests.twin.apps import LARGE, SMALL, App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, POOL, go
@@ -59,6 +60,19 @@ def web(app: App, cpu: str = LARGE, *, pdb: bool = True) -> None:
     app.deploy(2, app.template(cpu))
     if pdb:
         app.budget(maxUnavailable=1)
+
+
+@entry(PLAIN, replicas=(2, 3))
+def packed(app: App, replicas: int = 2) -> None:
+    """Replicas without a PDB that are so small that they share a node."""
+    app.deploy(replicas, app.template("100m"))
+
+
+@entry(PLAIN, replicas=(1, 2), cpu=_SIZES, traffic=("Local", "Local", "Cluster"))
+def balanced(app: App, replicas: int = 2, cpu: str = LARGE, traffic: str = "Local") -> None:
+    """A Deployment behind a load balancer whose targets are the nodes."""
+    app.deploy(replicas, app.template(cpu))
+    app.create("v1", "Service", service(app.name, traffic, app=app.name)["spec"])
 
 
 @entry(AWKWARD, members=(2, 3))

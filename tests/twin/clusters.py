@@ -47,7 +47,14 @@ class Cluster:
     features: Object = field(default_factory=dict)
     """The fields of the policy's ``spec`` that do not have their default."""
     graceful_drain: bool = False
+    protect_last_replica: bool = False
     seed: int = 0
+
+    @property
+    def deregistration(self) -> timedelta:
+        """How long each rotation must wait for the load balancers."""
+        delay = self.features.get("surge", {}).get("deregistrationDelay", "0m")
+        return int(delay.removesuffix("m")) * MINUTE * (self.features.get("strategy") != "Recreate")
 
     @property
     def end(self) -> datetime:

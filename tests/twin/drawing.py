@@ -54,7 +54,12 @@ def draw_cluster(seed: int) -> Cluster:
         return cluster
     start = MONDAY + (settled.days + lot.randint(1, lifetime.days)) * DAY
     exclusion = Period(start, start + lot.randint(1, lifetime.days * 2 // 3) * DAY)
-    return replace(cluster, features=_features(lot), exclusion=lot.choice((None, exclusion)))
+    return replace(
+        cluster,
+        features=_features(lot),
+        exclusion=lot.choice((None, exclusion)),
+        protect_last_replica=cluster.graceful_drain and lot.random() < 0.7,
+    )
 
 
 def _features(lot: Random) -> Object:
@@ -69,6 +74,7 @@ def _features(lot: Random) -> Object:
             "parallelism": lot.choice((1, 2, 4)),
             "cordon": lot.choice(("AtOnce", "WhenReady")),
             "cooldownAfter": lot.choice(("0s", "2m", "10m")),
+            "deregistrationDelay": lot.choice(("0m", "0m", "3m", "5m")),
             "forcefulFallback": {"enabled": lot.random() < 0.2},
         },
         "safety": {"failureThreshold": lot.choice((1, 1, 2))},

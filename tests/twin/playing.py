@@ -38,7 +38,7 @@ def play(cluster: Cluster, *, alone: bool = False, exact: bool = False) -> Timel
         if not alone:
             stage.api.apply_objects(_policy(cluster), installation.controller(stage.hooks_url))
             if cluster.graceful_drain:
-                stack.callback(stage.install_graceful_drain().die)
+                stack.callback(stage.install_graceful_drain(cluster).die)
         for arrival in cluster.arrivals:
             stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
         while stage.now() < cluster.end:
@@ -54,6 +54,7 @@ class _Stage(DirectStage):
         self._windows = cluster.windows
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
+        self._delay, self._waits_end = cluster.deregistration, set[datetime]()
         self.cluster.store.listeners.append(self._note_change)
 
     @override
@@ -68,9 +69,10 @@ class _Stage(DirectStage):
             self.deleted.add(claim)
         return response
 
-    def install_graceful_drain(self) -> WsgiServer:
+    def install_graceful_drain(self, cluster: Cluster) -> WsgiServer:
         unused = {f"NODEROTATION_TLS_{which}_FILE": which for which in ("CERT", "KEY")}
-        settings = read_settings(unused, Only.EVICTION)
+        chosen = {"NODEROTATION_PROTECT_LAST_REPLICA": str(cluster.protect_last_replica).lower()}
+        settings = read_settings(unused | chosen, Only.EVICTION)
         server = WsgiServer(build_eviction_app(settings, self.connect(), self.now), https=True)
         server.start()
         self.cluster.services[installation.SERVICE] = server.url
@@ -87,11 +89,15 @@ class _Stage(DirectStage):
         now = self.now()
         opens = next(window.start for window in self._windows if window.end > now)
         latest = max(now + _LONGEST_POLL_DELAY, opens - self._lead)
+        # A late sync would multiply the wait for the load balancers.
+        latest = min((latest, *(end for end in self._waits_end if end > now)))
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
 
     def _note_change(self, event: StoreEvent) -> None:
         if event.resource.kind != "Event":
             self._changed = event.at
+        elif event.obj["reason"] == "DeregistrationStarted":
+            self._waits_end.add(event.at + self._delay + timedelta(seconds=1))
 
 
 def _node_pool(cluster: Cluster) -> tuple[Object, Object]:

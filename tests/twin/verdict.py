@@ -15,6 +15,7 @@ from simulator.cluster.objects import (
     namespace_of,
 )
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
+from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.timeline import (
     LASTING,
     Drain,
@@ -44,6 +45,8 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "halted": _halts_without_cause(ours),
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
+        "balancer": load_balancer_faults(ours),
+        "replica": lost_last_replicas(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
 
@@ -52,6 +55,7 @@ def _last_window(cluster: Cluster, deadline: datetime) -> Period:
     """Return the usable part of the last window in which a rotation can start and finish by the deadline."""
     pulls = cluster.features.get("prePull", {}).get("enabled", False)
     last_start = deadline - (cluster.grace or HOUR) - (27 if pulls else 17) * MINUTE
+    last_start -= cluster.deregistration
     start, end = max(each for each in cluster.windows if each.start + MINUTE <= last_start)
     return Period(start, min(end, last_start))
 

@@ -1,0 +1,67 @@
+"""The rules of the verdict that apply only with ``deregistrationDelay`` or ``protectLastReplica``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
+from tests.twin.clusters import MINUTE
+from tests.twin.timeline import Timeline, is_serving, node_of
+
+_EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+_TIMEOUT = 10 * MINUTE
+"""The graceful drain's default ``rolloutTimeout``."""
+
+
+def _is_taken_out(node: Obj | None) -> bool:
+    return node is not None and labels_of(node).get(_EXCLUDED) == "noderotation"
+
+
+def load_balancer_faults(run: Timeline) -> Iterator[str]:
+    """Yield each drain that did not wait, each Service that was cut off, and each label that was left."""
+    nodes, delay = {name_of(e[0].obj): e for e in run.lives("Node")}, run.cluster.deregistration
+    excuses = " ".join((*run.messages("DeregistrationSkipped"), *run.messages("ForcefulFallback")))
+    for drain in (drain for drain in run.drains if drain.rotated and delay):
+        waited = all(
+            _is_taken_out(nodes[drain.node].before(at)) for at in (drain.at - delay, drain.at)
+        )
+        # A Node's name contains the name of its NodeClaim.
+        if not waited and name_of(drain.claim[0].obj) not in excuses:
+            yield f"{drain} neither waited for its load balancers nor had a Warning"
+    for name, life in nodes.items():
+        for change in (change for change in life if _is_taken_out(change.obj)):
+            if not delay or "noderotation.io/surge-for" not in labels_of(change.obj):
+                yield f"Node {name} was out of its load balancers outside a wait"
+            for service in run.before("Service", change.at):
+                pods = filter(is_serving, run.before("Pod", change.at, namespace_of(service)))
+                if service["spec"]["externalTrafficPolicy"] == "Local" and {
+                    *map(node_of, pods)
+                } == {name}:
+                    yield f"Service {name_of(service)} lost its only target, Node {name}"
+
+
+def lost_last_replicas(run: Timeline) -> Iterator[str]:
+    """Yield each eviction that left several replicas without a Ready Pod, before the webhook's timeout."""
+    if not run.cluster.protect_last_replica:
+        return
+    drains = {drain.node: drain for drain in run.drains}
+    serving: dict[str, set[str]] = {}
+    for change in (change for change in run.changes if change.resource.kind == "Pod"):
+        pod, app = change.obj, namespace_of(change.obj)
+        ready = serving.setdefault(app, set())
+        if change.type != "DELETED" and is_serving(pod):
+            ready.add(uid_of(pod))
+            continue
+        was_last = ready == {uid_of(pod)}
+        ready.discard(uid_of(pod))
+        drain = drains.get(node_of(pod))
+        if (
+            was_last
+            and drain
+            and is_true(pod, "DisruptionTarget")
+            and change.at - drain.at < _TIMEOUT
+        ):
+            deployments = run.before("Deployment", change.at, app)
+            if any(each["spec"]["replicas"] > 1 for each in deployments):
+                yield f"{drain} evicted the last Ready Pod of {app}"
