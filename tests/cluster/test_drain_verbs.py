@@ -46,6 +46,8 @@ def test_these_verbs_and_no_others() -> None:
         "get_replicaset",
         "list_labelled_pods",
         "list_node_events",
+        "list_running_pods",
+        "get_volume_claim",
         "patch_deployment",
         "within",
     }

@@ -102,5 +102,5 @@ class Race:
 
 def test_a_pod_stays_ready_and_every_drain_ends_before_the_timeout() -> None:
     with ThreadPoolExecutor(8) as threads:
-        for seed in range(sized(40, soak=3000)):
+        for seed in range(sized(60, soak=3000)):
             Race(seed, threads).play()

@@ -6,6 +6,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, OutOfTime
+from hooks.cluster.reader import ApiReader
 from hooks.drain.model import DrainContext
 from hooks.drain.preview import preview_eviction
 from hooks.drain.reasons import Reason
@@ -68,3 +69,13 @@ def test_the_preview_asks_about_each_claim_of_the_template() -> None:
     terms = DrainContext(app.now, app.settings.rollout_timeout)
     assert preview_eviction(parsed, terms, "own".__eq__).reason is Reason.VOLUME_NOT_SHARED
     assert preview_eviction(parsed, terms, lambda _: False).reason is Reason.ROLLOUT_REQUESTED
+
+
+def test_a_rotation_does_not_expect_a_rollout_to_get_such_a_pod_past_its_pdb() -> None:
+    app = Replicas("n1")
+    app.live.objects["decoratorcontrollers"][names.DRAIN_CONTROLLER] = {}
+    reader = ApiReader(app.live, names.NAMESPACE)
+    assert reader.is_rolled("default", "single")
+    app.mount(ONCE)
+    app.deployment["spec"]["template"]["spec"]["volumes"] = app.pod("a")["spec"]["volumes"]
+    assert not reader.is_rolled("default", "single")

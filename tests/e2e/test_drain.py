@@ -237,6 +237,7 @@ def test_one_of_several_replicas_is_kept(drain: GracefulDrain, stages: Stages) -
 
 
 @pytest.mark.skipif(not is_long_run(), reason="takes minutes; run `make e2e-long`")
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("protect", ["true", "false"])
 @pytest.mark.parametrize("evictor", [replicas.kubectl, replicas.karpenter])
 def test_twenty_drains_of_replicas_on_one_node(

@@ -135,3 +135,18 @@ def test_the_settings_are_read_from_the_cluster(
     with serving([*BASE, *TWO, *installed, namespace(drain=label)]) as server:
         plan = json.loads(run_on(server, tmp_path, "plan --for 3d -o json"))
     assert bool(plan["outages"]) is is_down
+
+
+@pytest.mark.parametrize(
+    ("mode", "is_blocked"), [("ReadWriteMany", False), ("ReadWriteOnce", True)]
+)
+def test_the_status_of_a_pool_knows_whether_a_rollout_gets_past_a_pdb(
+    tmp_path: Path, mode: str, *, is_blocked: bool
+) -> None:
+    counts = {"expectedPods": 1, "currentHealthy": 1, "desiredHealthy": 1, "disruptionsAllowed": 0}
+    app = ONE, STORING, claim(mode), budget("web") | {"status": counts}
+    # The command first reads only one object of each kind.
+    first = claim(mode) | {"metadata": {"name": "another", "namespace": "shop"}}
+    with serving([*BASE[:2], node("a", "20h"), *app, first, EVICTION_SERVER]) as server:
+        status = run_on(server, tmp_path, f"status {pool()['metadata']['name']}")
+    assert ("PodDisruptionBudget" in status) is is_blocked, status
