@@ -278,6 +278,8 @@ def pool_from(shape: PoolShape) -> Pool:
             _registration_failures(status), _REGISTRATION_HEALTHY
         ),
         drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
+        # No field tells Karpenter 1.4 from 1.5. The nearest sign is `status.nodes`, which came with 1.8.
+        rejects_hostname_preference=bool(status.get("conditions")) and not status.get("nodes"),
     )
 
 

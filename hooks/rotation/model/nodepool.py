@@ -81,6 +81,8 @@ class Pool:
     """When the ``NodeRegistrationHealthy`` condition turned False, or None if the condition is not False."""
     drift_is_held: bool = False
     """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
+    rejects_hostname_preference: bool = field(default=False, compare=False)
+    """Whether Karpenter may be older than 1.5, and so ignore a Pod with a preferred term on the hostname."""
 
     @property
     def active_lanes(self) -> list[Lane]:

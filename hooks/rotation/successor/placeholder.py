@@ -199,7 +199,7 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
         "nodeAffinity": node_affinity(
             (*node_rules.required, *not_rejected),
             node_rules.preferred,
-            hosts,
+            () if pool.rejects_hostname_preference else hosts,
             () if only_rotation else _not_used_by_other_rotation(claim),
         ),
         "podAntiAffinity": anti_affinity(

@@ -13,6 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hooks import names
+from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node, Taint
 from hooks.rotation.model.pods import Container, Pod, Toleration
@@ -28,6 +29,7 @@ from hooks.rotation.successor.placeholder import (
 )
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.pod_requests import PodCounts, PodSkipReason
+from tests.support.world import nodepool
 
 DNS_SUBDOMAIN = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 LABEL_VALUE = re.compile(r"([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?")
@@ -425,3 +427,20 @@ def test_the_old_type_stands_for_a_device_that_karpenter_brought_no_node_for(
         "requiredDuringSchedulingIgnoredDuringExecution"
     ]
     assert (list(placeholder.requests), "m5.xlarge" in str(required)) == (asked, failures > 0)
+
+
+@pytest.mark.parametrize(
+    ("count", "named"),
+    [({}, False), ({"nodes": 0}, False), ({"nodes": 3}, True)],
+    ids=["old Karpenter", "old Karpenter with new CRDs", "new Karpenter"],
+)
+def test_hostnames_are_named_only_if_karpenter_accepts_them(
+    count: dict[str, int], *, named: bool
+) -> None:
+    status = {"conditions": [{"type": "Ready", "status": "True"}], **count}
+    built = make(
+        workload("web", {"cpu": "1"}), pool=parse_nodepool(nodepool() | {"status": status})
+    )
+    assert (
+        names.HOSTNAME_LABEL in str(built.manifest["spec"]["affinity"]["nodeAffinity"])
+    ) is named
