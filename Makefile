@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-node rules bench web picture reasons lock clean
+.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-node rules bench web picture reasons lock clean
 
 help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
@@ -59,6 +59,13 @@ e2e: $(VENV)/.wheel ## run the end-to-end tests on a real control plane (needs G
 
 e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
 	NODEROTATION_LONG=1 $(RUN) pytest tests/e2e $(ARGS)
+
+# The KWOK provider of Karpenter 1.0 cannot delay a node or add an instance type, which many scenarios need.
+OLDEST_FILES = $(addprefix tests/e2e/test_,drain.py karpenter.py rotation.py scenarios.py)
+OLDEST_TESTS = test_karpenter or each_node_after or a-rotation-with or karpenter-deletes or one-claim-is-due \
+	or a-host-leaves or near-the-deadline or drift-waits or limits-leave-no-room or each-kind-of-controller
+e2e-oldest: $(VENV)/.wheel ## run a selection of the end-to-end tests with the oldest supported Karpenter
+	NODEROTATION_OLDEST_KARPENTER=1 $(RUN) pytest $(OLDEST_FILES) -k '$(OLDEST_TESTS)' $(ARGS)
 
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
 	$(VENV)/bin/python -P tests/node/launch.py $(ARGS)

@@ -21,7 +21,7 @@ from benchmarks.runs import BUILDING
 from tests.e2e.front import Front
 from tests.e2e.installation import Installation
 from tests.e2e.processes import Child, free_ports
-from tests.e2e.programs import metacontroller, programs, source
+from tests.e2e.programs import karpenter_source, metacontroller, programs
 from tests.manifest_files import ROOT
 from tests.support.waiting import wait_until
 
@@ -109,7 +109,7 @@ def test_the_shipped_request_covers_a_cluster_of_2000_pods() -> None:
     assert metacontroller(), "set METACONTROLLER to the path of a real Metacontroller binary"
     results: dict[tuple[int, int], Memory] = {}
     with BarePlane(programs()) as plane:
-        plane.api.apply(source("karpenter", "sigs.k8s.io/karpenter") / "pkg" / "apis" / "crds")
+        plane.api.apply(karpenter_source() / "pkg" / "apis" / "crds")
         installation = Installation(plane)
         installation.install()
         plane.api.kubectl("create", "serviceaccount", "default")

@@ -6,6 +6,7 @@ to :mod:`.programs`, users to :mod:`.credentials`, and what runs on it to the te
 
 from __future__ import annotations
 
+import json
 import shutil
 import tempfile
 from collections.abc import Callable, Mapping
@@ -20,7 +21,7 @@ from tests.e2e.credentials import ADMIN, Credentials
 from tests.e2e.drain.certificates import make_certificates
 from tests.e2e.instance_types import write_instance_types
 from tests.e2e.processes import Child, answers, free_ports
-from tests.e2e.programs import source
+from tests.e2e.programs import OLDEST_KARPENTER, karpenter_source, source
 from tests.e2e.stages import write_stages
 
 ISSUER = "https://kubernetes.default.svc"
@@ -213,15 +214,22 @@ class ControlPlane:
         return child, answers(f"http://127.0.0.1:{port}/healthz")
 
     def _define_karpenters_kinds(self) -> None:
-        karpenter = source("karpenter", "sigs.k8s.io/karpenter")
+        karpenter = karpenter_source()
         self.api.apply(karpenter / "pkg" / "apis" / "crds")
         self.api.apply(karpenter / "kwok" / "apis" / "crds")
+        if OLDEST_KARPENTER:
+            # This version's KWOKNodeClass has no spec. Accept the tests' spec, which Karpenter ignores.
+            path = "/spec/versions/0/schema/openAPIV3Schema/properties/spec"
+            schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+            patch = json.dumps([{"op": "add", "path": path, "value": schema}])
+            crd = "crd/kwoknodeclasses.karpenter.kwok.sh"
+            self.api.kubectl("patch", crd, "--type=json", f"--patch={patch}")
         self.api.apply_objects(
             {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "karpenter"}}
         )
 
     def _karpenter(self, metrics: int, probes: int) -> Begun:
-        shipped = source("karpenter", "sigs.k8s.io/karpenter") / "kwok" / "cloudprovider"
+        shipped = karpenter_source() / "kwok" / "cloudprovider"
         types = write_instance_types(
             shipped / "instance_types.json", self.logs / "instance_types.json"
         )
@@ -232,7 +240,9 @@ class ControlPlane:
             "DISABLE_LEADER_ELECTION": "true",
             "METRICS_PORT": str(metrics),
             "HEALTH_PROBE_PORT": str(probes),
-            "FEATURE_GATES": "StaticCapacity=true",
+            "FEATURE_GATES": "StaticCapacity=true,NodeRepair=true",
+            # Karpenter 1.0 would start a webhook that converts from its v1beta1 API.
+            "DISABLE_WEBHOOK": "true",
         }
         child = self._child("karpenter", (), environment)
         return child, answers(f"http://127.0.0.1:{probes}/healthz")

@@ -11,6 +11,7 @@ import fcntl
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -20,6 +21,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 MODULES = Path(__file__).with_name("programs")
+OLDEST_KARPENTER = os.environ.get("NODEROTATION_OLDEST_KARPENTER") == "1"
+"""Whether the tests run the oldest supported Karpenter instead of the newest."""
+KARPENTER_MODULE = "karpenter-oldest" if OLDEST_KARPENTER else "karpenter"
 KUBERNETES_VERSION = "v1.36.3"
 STRIPPED = "-s -w"
 VERSIONED = " ".join(
@@ -60,7 +64,7 @@ PROGRAMS = (
     ),
     Program("etcd", "etcd", "go.etcd.io/etcd/server/v3", "ETCD"),
     Program("kwok", "kwok", "sigs.k8s.io/kwok/cmd/kwok", "KWOK"),
-    Program("karpenter", "karpenter", "sigs.k8s.io/karpenter/kwok", "KARPENTER"),
+    Program("karpenter", KARPENTER_MODULE, "sigs.k8s.io/karpenter/kwok", "KARPENTER"),
 )
 NODE_PROGRAMS = (
     Program("kubelet", "node", "k8s.io/kubernetes/cmd/kubelet", "KUBELET", VERSIONED),
@@ -116,6 +120,11 @@ def source(module: str, path: str) -> Path:
     return Path(answer["Dir"])
 
 
+def karpenter_source() -> Path:
+    """Return the folder with the CRDs and the KWOK provider of the Karpenter that the tests run."""
+    return source(KARPENTER_MODULE, "sigs.k8s.io/karpenter")
+
+
 def _existing(variable: str, value: str) -> Path:
     found = shutil.which(value)
     if found is None:
@@ -153,6 +162,10 @@ def _go(folder: Path, *arguments: str) -> str:
         raise ProgramError(message)
     # A workspace above the checkout must not change what is pinned here.
     environment = {**os.environ, "GOWORK": "off"}
+    # Many installations of Go are configured to ignore a module's toolchain line.
+    pins = folder / "go.mod"
+    if pins.exists() and (pinned := re.search(r"(?m)^toolchain (\S+)", pins.read_text())):
+        environment["GOTOOLCHAIN"] = pinned[1]
     done = subprocess.run(
         [go, *arguments], cwd=folder, env=environment, capture_output=True, text=True, check=False
     )

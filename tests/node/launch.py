@@ -17,7 +17,7 @@ from pathlib import Path
 # The checkout comes last, so that `hooks` is still the installed wheel.
 sys.path.append(str(Path(__file__).absolute().parents[2]))
 
-from tests.e2e.programs import NODE_PROGRAMS, PROGRAMS, ProgramError, programs, source
+from tests.e2e.programs import NODE_PROGRAMS, PROGRAMS, ProgramError, karpenter_source, programs
 from tests.manifest_files import ROOT
 from tests.node import layout, needs
 from tests.node.cgroups import child_cgroups
@@ -57,7 +57,7 @@ def _build_programs(folder: Path) -> dict[str, str]:
     needed = (*PROGRAMS, *NODE_PROGRAMS)
     built = programs(needed=needed)
     # The control plane reads Karpenter's CRDs from the module cache.
-    source("karpenter", "sigs.k8s.io/karpenter")
+    karpenter_source()
     build = ("env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-ldflags=-s -w")
     output(*build, "-o", folder / layout.SLEEPER, layout.HERE / "sleeper.go")
     return {program.override: str(built[program.name].absolute()) for program in needed}

@@ -1,0 +1,131 @@
+"""What differs between Karpenter's versions: the NodePool's fields, the traces of a deletion, and repair."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+import pytest
+
+from forecast.nodepool_budgets import budget_for
+from hooks import names
+from hooks.protocol.karpenter import parse_nodeclaim
+from hooks.protocol.nodepool_file import _FIELDS
+from hooks.rotation.policy.consolidation import ALWAYS
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.history import Recorder
+from tests.e2e.programs import OLDEST_KARPENTER
+from tests.e2e.stage import HookServer, RealStage, is_long_run
+from tests.e2e.stages import SILENT
+from tests.scenarios.driver import RotationDriver, begin
+from tests.scenarios.manifests import NAMESPACE, Shape
+from tests.scenarios.policies import stamp
+from tests.scenarios.stage import Object
+
+long = pytest.mark.skipif(
+    not (is_long_run() or OLDEST_KARPENTER), reason="runs in make e2e-long and make e2e-oldest"
+)
+repairs = pytest.mark.skipif(OLDEST_KARPENTER, reason="Karpenter 1.0 has no node repair")
+ONE_NODE = Shape(stateful=0, stateless=1)
+ADVISED_BUDGETS = [{"nodes": "10%"}, {"nodes": "0", "reasons": ["Drifted"]}, budget_for(ALWAYS)]
+
+
+@pytest.fixture
+def stage(plane: ControlPlane, history: Recorder, server: HookServer) -> Iterator[RealStage]:
+    made = RealStage("versions", plane, history, server, crowded=True)
+    yield made
+    made.clear()
+
+
+def recorded_cause(driver: RotationDriver, claim: str) -> tuple[str, str | None]:
+    """Wait for the record of the NodeClaim's end, and return its outcome and reason."""
+
+    def records() -> list[Object]:
+        found = (one["spec"] for one in driver.stage.api.find("RotationRecord"))
+        return [one for one in found if one["node"]["nodeClaim"] == claim]
+
+    driver.stage.wait_until(f"{claim} is recorded", lambda: bool(records()))
+    (record,) = records()
+    return record["outcome"], record.get("reason")
+
+
+def condition(kind: str, status: str, reason: str, since: datetime) -> Object:
+    details = {"reason": reason, "message": reason, "lastTransitionTime": stamp(since)}
+    return {"type": kind, "status": status, **details}
+
+
+def test_check_knows_every_field_of_a_nodepool(plane: ControlPlane) -> None:
+    crd = json.loads(plane.api.kubectl("get", "crd/nodepools.karpenter.sh", "--output=json"))
+    (version,) = (one for one in crd["spec"]["versions"] if one["name"] == "v1")
+    for path, known in _FIELDS.items():
+        schema = version["schema"]["openAPIV3Schema"]
+        for part in filter(None, path.split(".")):
+            schema = schema["properties"][part]
+        assert set(schema["properties"]) - known == set(), path
+
+
+@long
+def test_a_rotation_and_a_consolidation_are_recorded(stage: RealStage) -> None:
+    driver = begin(stage, ONE_NODE, "-empty")
+    driver.renew()
+    assert recorded_cause(driver, driver.originals[0]) == ("Rotated", "Requested")
+    successor = driver.world.claims()[0]
+    disruption = {"consolidateAfter": "0s", "budgets": ADVISED_BUDGETS}
+    stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": disruption}})
+    for one in stage.api.find("Deployment"):
+        if one["metadata"]["name"].startswith(driver.pool):
+            stage.api.delete("Deployment", one["metadata"]["name"], NAMESPACE)
+    assert recorded_cause(driver, successor) == ("Consolidated", "Empty")
+
+
+@long
+@repairs
+def test_the_advised_budgets_allow_a_repair_and_it_is_recorded(stage: RealStage) -> None:
+    driver = begin(stage, ONE_NODE, "-repair")
+    driver.govern()
+    (claim,) = driver.originals
+    node = driver.world.node_of(claim)["metadata"]["name"]
+    driver.world.annotate_node(node, {SILENT: "true", names.DO_NOT_DISRUPT: "true"})
+    failed = condition("Ready", "False", "KubeletNotReady", stage.now() - timedelta(hours=1))
+    stage.api.patch("Node", node, {"status": {"conditions": [failed]}}, subresource="status")
+    driver.stays("a budget of 0 without reasons blocks the repair", driver.kept(claim), 30)
+    stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
+    assert parse_nodeclaim(driver.deleted(claim).object).disruption == names.REPAIR_DISRUPTION
+    assert recorded_cause(driver, claim) == ("Interrupted", "NodeRepair")
+
+
+@long
+@repairs
+def test_a_node_that_is_being_rebooted_is_no_successor(stage: RealStage) -> None:
+    driver = begin(stage, ONE_NODE, "-reboot")
+    host = driver.hold_with_a_successor()
+    driver.up()
+    (claim,) = set(driver.world.claims()) - set(driver.originals)
+    stage.wait_until("it is Ready", lambda: parse_nodeclaim(driver.world.claim(claim)).ready)
+    healthy = stage.api.get("Node", host)["status"]
+    fault = condition("KWOKRebootRequired", "True", "Test", stage.now() - timedelta(hours=1))
+    faulty = {"conditions": [*healthy["conditions"], fault]}
+    stage.api.patch("Node", host, {"status": faulty}, subresource="status")
+    stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
+    began = stage.wait_for(
+        "Karpenter taints the Node",
+        lambda change: (
+            change.name == host and names.REBOOTING_TAINT in str(change.object.get("spec"))
+        ),
+    )
+    cured = {"conditions": healthy["conditions"]}
+    stage.api.patch("Node", host, {"status": cured}, subresource="status")
+    driver.thaw()
+    ended = stage.wait_for(
+        "the NodeClaim no longer shows a repair",
+        lambda change: (
+            driver.is_claim(change, claim) and not parse_nodeclaim(change.object).disruption
+        ),
+        after=began.revision,
+    )
+    deleted = driver.deleted(driver.originals[0])
+    driver.finish()
+    assert driver.rotations()[-1].host != claim or deleted.revision > ended.revision
+    stage.api.delete("NodeClaim", claim)
+    assert recorded_cause(driver, claim) == ("Deleted", None)
