@@ -155,7 +155,6 @@ def _base_policy(
         provisioning_estimate=provisioning,
         drain_estimate=request.drain or kept.drain_estimate,
         safety=replace(kept.safety, enforce=True),
-        deregistration_delay=ZERO if recreate else kept.deregistration_delay,
         pre_pull=None if recreate else kept.pre_pull,
     )
 

@@ -9,7 +9,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
-from tests.support.happenings import abort, announced, flap, freeze, thaw, wait
+from tests.support.happenings import abort, announced, flap, freeze, preempt, thaw, wait
 from tests.support.live import CLAIM, NODE, Json
 from tests.support.load_balancers import EXCLUDED, exclusion, expose, is_waiting, set_label, world
 from tests.support.mishaps import Run
@@ -130,7 +130,7 @@ def test_the_node_returns_while_another_rotation_has_taken_out_the_other_target(
 def test_an_interrupted_wait_begins_again_and_uses_no_ready_timeout(
     interrupt: Change, resume: Change
 ) -> None:
-    run = started(delay="5m")
+    run = started(set_label("", "node-peer"), set_label("", "node-young"), delay="5m")
     until(run, is_waiting)
     wait(4)(run)
     interrupt(run)
@@ -140,6 +140,30 @@ def test_an_interrupted_wait_begins_again_and_uses_no_ready_timeout(
     resume(run)
     assert 300 < seconds_to_delete(run) < 306
     assert [event["reason"] for event in run.cluster.events.values()] == ["DeregistrationStarted"]
+
+
+def test_a_preempted_placeholder_does_not_restart_the_wait() -> None:
+    run = started(delay="90s")
+    until(run, is_waiting)
+    wait(1)(run)
+    preempt(run)
+    assert 30 <= seconds_to_delete(run) < 36
+    assert [event["reason"] for event in run.cluster.events.values()] == ["DeregistrationStarted"]
+
+
+def test_the_node_returns_when_a_user_opts_it_out() -> None:
+    run = started()
+    until(run, is_waiting)
+    del run.cluster.notes(run.cluster.objects[NODE]["node-old"])[names.DO_NOT_DISRUPT_OWNED]
+    run.round()
+    assert exclusion(run.cluster) is None
+
+
+def test_the_wait_for_another_target_ends_with_the_time_of_the_attempt() -> None:
+    run = started(expose(BOTH), set_label("noderotation", "node-peer"))
+    run.cluster.notes(run.cluster.objects[NODE]["node-peer"])[names.SURGE_FOR] = "peer"
+    assert 210 < seconds_to_delete(run) < 225
+    assert exclusion(run.cluster) is None
 
 
 def test_an_attempt_ends_although_the_label_keeps_being_removed() -> None:

@@ -10,12 +10,15 @@ import pytest
 
 from hooks import names
 from simulator.cluster.controller import Pace
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.verdict.history import replay
-from simulator.verdict.queries import label
+from simulator.verdict.queries import is_ready, label
 from simulator.verdict.rotations import rotations
 from tests.scenarios.hard_pools import Pools, WithCommands
 from tests.scenarios.load_balancers import EXCLUDED, service, taken_out
+from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.policies import stamp
+from tests.scenarios.stage import Object
 
 MINUTE = 60
 DELAY = {"deregistrationDelay": "3m"}
@@ -43,17 +46,39 @@ def test_the_load_balancer_gets_three_minutes_whatever_the_ready_timeout(
     assert len(stage.told("DeregistrationStarted")) == len(stage.told("RotationCompleted")) == 1
 
 
-def test_two_lanes_never_take_out_both_nodes_of_a_local_service(stage: Pools) -> None:
+def test_two_lanes_always_leave_a_local_service_a_target(stage: Pools) -> None:
     stage.app("blue", "3")
     stage.app("green", "3")
     stage.api.apply_objects(service("web", pool="pa"))
     stage.rotate(DELAY | {"parallelism": 2}, safety={"workloadChecks": "Warn"})
     stage.pause(12 * MINUTE)
     assert len(stage.told("RotationCompleted")) == 2
-    assert taken_out(stage.changes)
+    assert len(taken_out(stage.changes)) == 2
+    began = min(each.revision for each in taken_out(stage.changes).values())
     for moment in replay(stage.changes):
-        out = [value for node in moment.world["Node"].values() if (value := label(node, EXCLUDED))]
-        assert len(out) <= 1 or "noderotation" not in out
+        pods = (pod for pod in moment.world["Pod"].values() if label(pod, "app") and is_ready(pod))
+        hosts = (moment.world["Node"]["", pod["spec"]["nodeName"]] for pod in pods)
+        assert moment.change.revision < began or any(not label(node, EXCLUDED) for node in hosts)
+
+
+def test_the_node_returns_and_is_not_drained_while_the_other_endpoint_is_briefly_down(
+    stage: Pools,
+) -> None:
+    stage.app("blue", "3")
+    stage.app("green", "3")
+    stage.api.apply_objects(service("web", pool="pa"))
+    stage.rotate(DELAY)
+    stage.wait_until("the wait has begun", lambda: bool(taken_out(stage.changes)), 5 * MINUTE)
+    (node,) = taken_out(stage.changes)
+    slow: Object = {"spec": {"template": {"metadata": {"annotations": {READY_AFTER: "2m"}}}}}
+    slow["spec"] |= {"strategy": {"type": "Recreate", "rollingUpdate": None}}
+    stage.api.patch("Deployment", "pa-green", slow, NAMESPACE)
+    stage.pause(90)
+    assert label(stage.api.get("Node", node), EXCLUDED) is None
+    stage.wait_until(
+        "the node is rotated", lambda: bool(stage.told("RotationCompleted")), 6 * MINUTE
+    )
+    assert stage.told("DeregistrationSkipped") == []
 
 
 def test_status_and_plan_show_the_wait_and_the_uninstall_ends_it(stage: Pools) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.pre_pull import current_pull
@@ -22,7 +23,7 @@ from hooks.rotation.model.durations import (
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
-from hooks.rotation.model.selectors import matches
+from hooks.rotation.model.selectors import Selector, matches
 from hooks.rotation.model.services import Service
 from hooks.rotation.policy.schedule import (
     deregistration_time,
@@ -30,6 +31,9 @@ from hooks.rotation.policy.schedule import (
     max_pre_pull_time,
 )
 from hooks.values import value_class
+
+_SAMPLE: Final = 10
+"""How many Nodes of a NodePool are read to find one that is in the load balancers."""
 
 
 @value_class
@@ -61,10 +65,15 @@ def plan_deregistration(
     expires = "it expires too soon" if ends_at - began < policy.deregistration_delay else ""
     if since is None and ends_at <= now:
         return Deregistration(skipped=expires)
-    if since is None and _has_used_its_time(policy, claim, node, now):
+    # The limit ends an attempt whose label keeps being removed, or whose Service never gets another target.
+    limit = attempt_time_limit(policy, claim, None) + policy.deregistration_delay
+    late = isinstance(claim.started_at, datetime) and now - claim.started_at > limit
+    if late and since is None and node.deregistered_at is not None:
         why = f"it lost the label {names.EXCLUDE_FROM_LOAD_BALANCERS}, and the attempt has no time left"
         return Deregistration(skipped=why)
-    obstacle = _find_obstacle(reader, node)
+    obstacle = _find_obstacle(
+        reader, node, None if late else add_clamped(now, -policy.ready_timeout)
+    )
     # A failed read does not cut short a wait that was safe when it began.
     if obstacle is not None and not (since and obstacle.unreadable):
         return obstacle
@@ -99,22 +108,26 @@ def attempt_time_limit(policy: Policy, claim: Claim, node: Node | None) -> timed
     return policy.ready_timeout + pulling + (deregistration_time(policy) if has_begun else ZERO)
 
 
-def _has_used_its_time(policy: Policy, claim: Claim, node: Node, now: datetime) -> bool:
-    """Return whether an interrupted wait may not begin again."""
-    # Otherwise a controller that keeps removing the label would keep the attempt from ever ending.
-    return (
-        node.deregistered_at is not None
-        and isinstance(claim.started_at, datetime)
-        and now - claim.started_at > attempt_time_limit(policy, claim, node)
-    )
+def is_only_target_in_pool(reader: Reader, claim: Claim) -> bool:
+    """Return whether no other Node of the NodePool seems to be in the load balancers."""
+    selector = Selector(((names.NODEPOOL_LABEL, claim.pool),))
+    others = (n for n in reader.some_nodes(selector, _SAMPLE) if n.name != claim.node_name)
+    return not any(map(_is_in_load_balancers, others))
 
 
-def _find_obstacle(reader: Reader, node: Node) -> Deregistration | None:
-    """Return what happens instead if a Service may need the Node in its load balancer, or else None."""
+def _find_obstacle(reader: Reader, node: Node, recently: datetime | None) -> Deregistration | None:
+    """Return what happens instead if a Service may need the Node in its load balancer, or else None.
+
+    A Pod that has lacked readiness only since ``recently`` is worth waiting for. None waits for nothing.
+    """
     try:
-        found = (_check_service(reader, each, node) for each in _local_services(reader, node))
-        # A reason to wait takes precedence, because skipping the wait begins the drain.
-        return max(filter(None, found), key=lambda each: bool(each.blocker), default=None)
+        needy = [each for each in _local_services(reader, node) if _needs(reader, each, node)]
+        for service in needy:
+            if recently and _expects_another_target(reader, service, node, recently):
+                return Deregistration(
+                    blocker=f"The drain waits until {_describe(service)} has a Ready endpoint on"
+                    " another node in its load balancer"
+                )
     except ReadTimeoutError:
         raise
     except ReadError as error:
@@ -124,6 +137,16 @@ def _find_obstacle(reader: Reader, node: Node) -> Deregistration | None:
             f" Helm release. The error was: {error}"
         )
         return Deregistration(skipped=why, unreadable=True)
+    if not needy:
+        return None
+    return Deregistration(
+        skipped=f"no other node in the load balancer has a Ready endpoint of {_describe(needy[0])}."
+        " Spread that Service's Pods over several nodes, or use IP targets"
+    )
+
+
+def _describe(service: Service) -> str:
+    return f"Service {service.namespace}/{service.name} (externalTrafficPolicy: Local)"
 
 
 def _local_services(reader: Reader, node: Node) -> Iterator[Service]:
@@ -138,25 +161,28 @@ def _local_services(reader: Reader, node: Node) -> Iterator[Service]:
                 yield service
 
 
-def _check_service(reader: Reader, service: Service, node: Node) -> Deregistration | None:
-    """Return None if the Service's load balancer can do without the Node, and else what happens instead."""
+def _needs(reader: Reader, service: Service, node: Node) -> bool:
+    """Return whether the Node is the only working target of the Service's load balancer."""
     hosts = reader.endpoint_nodes(service.namespace, service.name)
-    if node.name not in hosts:
-        return None
-    subject = f"Service {service.namespace}/{service.name} (externalTrafficPolicy: Local)"
-    outcome = Deregistration(
-        skipped=f"no other node in the load balancer has a Ready endpoint of {subject}. Spread that"
-        " Service's Pods over several nodes, or use IP targets"
+    others = filter(None, map(reader.node, sorted(hosts - {node.name})))
+    return node.name in hosts and not any(map(_is_in_load_balancers, others))
+
+
+def _expects_another_target(
+    reader: Reader, service: Service, node: Node, recently: datetime
+) -> bool:
+    """Return whether another rotation is moving a Pod of the Service, or such a Pod is about to serve."""
+    hosts = reader.endpoint_nodes(service.namespace, service.name)
+    others = filter(None, map(reader.node, sorted(hosts - {node.name})))
+    if any(other.surge_for or other.deleting for other in others):
+        return True
+    has_pods = bool(service.selector.match_labels)
+    return any(
+        pod.deleting
+        or (isinstance(at := pod.ready_since or pod.created, datetime) and at > recently)
+        for pod in (reader.active_pods(service.namespace, service.selector) if has_pods else ())
+        if pod.node_name not in hosts
     )
-    for other in filter(None, map(reader.node, sorted(hosts - {node.name}))):
-        if _is_in_load_balancers(other):
-            return None
-        if other.excluded_by_us and other.surge_for:
-            outcome = Deregistration(
-                blocker=f"The drain waits for the rotation of Node {other.name}, because {subject}"
-                " needs one of the two nodes in its load balancer"
-            )
-    return outcome
 
 
 def _is_in_load_balancers(node: Node) -> bool:

@@ -135,6 +135,13 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             "effect with strategy: Recreate, because the wait begins when a replacement node is "
             "ready. Remove the field, or use strategy: Surge.",
         )
+    elif policy.deregistration_delay > timedelta(hours=1):
+        yield warning(
+            Code.DEREGISTRATION_INEFFECTIVE,
+            f"surge.deregistrationDelay ({format_human_duration(policy.deregistration_delay)}) is "
+            "more than an hour, so drains may begin long after the maintenance window. Load balancers "
+            "usually need a few minutes, so write a value such as 5m.",
+        )
     if names.ZONE_LABEL not in policy.required:
         yield warning(
             Code.ZONE_NOT_REPLICATED,

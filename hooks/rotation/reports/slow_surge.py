@@ -57,7 +57,9 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
     # Pod for a moment. The delay is at most half of readyTimeout, so that an administrator can act before
     # the attempt fails.
     usual = rotation.policy.provisioning_estimate or DEFAULT_PROVISIONING_ESTIMATE
-    return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2))
+    # A pre-pull or a deregistration that has begun extends the attempt, and so postpones the Warning.
+    extension = rotation.time_limit - rotation.policy.ready_timeout
+    return add_clamped(began, min(usual, rotation.policy.ready_timeout / 2) + extension)
 
 
 def explain_slow_surge(

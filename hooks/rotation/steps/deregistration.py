@@ -8,7 +8,11 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.checks.deregistration import Deregistration, plan_deregistration
+from hooks.rotation.checks.deregistration import (
+    Deregistration,
+    is_only_target_in_pool,
+    plan_deregistration,
+)
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeregisterNode, EmitEvent, Write
@@ -23,9 +27,7 @@ def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...
     is_last_obstacle = objection is not None and objection.reason is Reason.DEREGISTERING
     if not is_out and not is_last_obstacle:
         return (), None
-    # Other objections, such as a workload that lacks a Pod for a moment, do not restart the wait.
-    paused = rotation.view.frozen or rotation.not_up_reason is not None
-    plan = Deregistration() if paused else _plan(rotation)
+    plan = Deregistration() if _must_return(rotation) else _plan(rotation)
     if plan.ends_at is None:
         return (DeregisterNode(claim.node_name, claim.name, None),) if is_out else (), None
     if not (plan.begins and is_last_obstacle):
@@ -37,6 +39,15 @@ def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...
         attempt_event(rotation.pool, claim, names.DEREGISTRATION_STARTED, note, now),
         DeregisterNode(claim.node_name, claim.name, now),
     ), plan.ends_at
+
+
+def _must_return(rotation: GovernedRotation) -> bool:
+    """Return whether a user has stopped the drain, or the load balancers may have no other target."""
+    # Other obstacles, such as a preempted placeholder Pod, do not restart the wait.
+    if rotation.view.frozen or rotation.not_ready_reason is Reason.OPTED_OUT:
+        return True
+    has_successor = rotation.not_up_reason is None
+    return not has_successor and is_only_target_in_pool(rotation.reader, rotation.claim)
 
 
 def skipped_wait_events(rotation: GovernedRotation) -> tuple[EmitEvent, ...]:

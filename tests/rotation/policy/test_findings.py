@@ -899,3 +899,9 @@ def test_the_deregistration_counts_in_the_timetable_of_a_surge(*, recreate: bool
     assert after.expected_rotation_time - before.expected_rotation_time == added
     assert (after.capacity == before.capacity) is recreate
     assert ("DeregistrationIneffective" in codes(delayed)) is recreate
+
+
+@pytest.mark.parametrize(("minutes", "warns"), [(60, False), (61, True)])
+def test_a_very_long_deregistration_gets_a_warning(minutes: int, *, warns: bool) -> None:
+    policy = replace(WORKED, deregistration_delay=timedelta(minutes=minutes))
+    assert ("DeregistrationIneffective" in codes(policy)) is warns
