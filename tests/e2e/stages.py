@@ -25,8 +25,6 @@ DIES_AFTER = "noderotation-e2e/dies-after"
 """Annotation of a Pod: a Go duration from its deletion until it is gone (without it: at once)."""
 RUN_FOR = "sandbox.noderotation.io/run-for"
 """Annotation of a Job's Pod: a Go duration until it succeeds (without it: never)."""
-SILENT = "noderotation-e2e/silent"
-"""Annotation of a Node: KWOK no longer writes its status, so a test can make it NotReady."""
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 """The annotation of a Pod by which a template is restarted."""
 
@@ -57,9 +55,6 @@ def write_stages(shipped: Path, target: Path) -> Path:
         expression = DELAYED_BY.get(stage["metadata"]["name"])
         if stage["metadata"]["name"] == "pod-complete":
             wanted = {"key": expression, "operator": "Exists"}
-            stage["spec"]["selector"]["matchExpressions"].append(wanted)
-        if stage["spec"]["resourceRef"]["kind"] == "Node":
-            wanted = {"key": _annotation(SILENT), "operator": "DoesNotExist"}
             stage["spec"]["selector"]["matchExpressions"].append(wanted)
         if expression:
             stage["spec"]["delay"] = {

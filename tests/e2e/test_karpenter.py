@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from datetime import datetime, timedelta
 
 import pytest
 
@@ -17,7 +16,6 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.programs import OLDEST_KARPENTER
 from tests.e2e.stage import HookServer, RealStage, is_long_run
-from tests.e2e.stages import SILENT
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, Shape
 from tests.scenarios.policies import stamp
@@ -50,9 +48,16 @@ def recorded_cause(driver: RotationDriver, claim: str) -> tuple[str, str | None]
     return record["outcome"], record.get("reason")
 
 
-def condition(kind: str, status: str, reason: str, since: datetime) -> Object:
-    details = {"reason": reason, "message": reason, "lastTransitionTime": stamp(since)}
-    return {"type": kind, "status": status, **details}
+def set_condition(stage: RealStage, node: str, kind: str, status: str) -> None:
+    """Report or clear one of the faults that Karpenter's KWOK provider repairs after 30 seconds."""
+    others = [c for c in stage.api.get("Node", node)["status"]["conditions"] if c["type"] != kind]
+    new = {
+        "type": kind,
+        "status": status,
+        "reason": "Test",
+        "lastTransitionTime": stamp(stage.now()),
+    }
+    stage.api.patch("Node", node, {"status": {"conditions": [*others, new]}}, subresource="status")
 
 
 def test_check_knows_every_field_of_a_nodepool(plane: ControlPlane) -> None:
@@ -86,10 +91,9 @@ def test_the_advised_budgets_allow_a_repair_and_it_is_recorded(stage: RealStage)
     driver.govern()
     (claim,) = driver.originals
     node = driver.world.node_of(claim)["metadata"]["name"]
-    driver.world.annotate_node(node, {SILENT: "true", names.DO_NOT_DISRUPT: "true"})
-    failed = condition("Ready", "False", "KubeletNotReady", stage.now() - timedelta(hours=1))
-    stage.api.patch("Node", node, {"status": {"conditions": [failed]}}, subresource="status")
-    driver.stays("a budget of 0 without reasons blocks the repair", driver.kept(claim), 30)
+    driver.world.annotate_node(node, {names.DO_NOT_DISRUPT: "true"})
+    set_condition(stage, node, "KWOKUnhealthy", "True")
+    driver.stays("a budget of 0 without reasons blocks the repair", driver.kept(claim), 55)
     stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
     assert parse_nodeclaim(driver.deleted(claim).object).disruption == names.REPAIR_DISRUPTION
     assert recorded_cause(driver, claim) == ("Interrupted", "NodeRepair")
@@ -103,10 +107,7 @@ def test_a_node_that_is_being_rebooted_is_no_successor(stage: RealStage) -> None
     driver.up()
     (claim,) = set(driver.world.claims()) - set(driver.originals)
     stage.wait_until("it is Ready", lambda: parse_nodeclaim(driver.world.claim(claim)).ready)
-    healthy = stage.api.get("Node", host)["status"]
-    fault = condition("KWOKRebootRequired", "True", "Test", stage.now() - timedelta(hours=1))
-    faulty = {"conditions": [*healthy["conditions"], fault]}
-    stage.api.patch("Node", host, {"status": faulty}, subresource="status")
+    set_condition(stage, host, "KWOKRebootRequired", "True")
     stage.api.patch("NodePool", driver.pool, {"spec": {"disruption": {"budgets": ADVISED_BUDGETS}}})
     began = stage.wait_for(
         "Karpenter taints the Node",
@@ -114,8 +115,7 @@ def test_a_node_that_is_being_rebooted_is_no_successor(stage: RealStage) -> None
             change.name == host and names.REBOOTING_TAINT in str(change.object.get("spec"))
         ),
     )
-    cured = {"conditions": healthy["conditions"]}
-    stage.api.patch("Node", host, {"status": cured}, subresource="status")
+    set_condition(stage, host, "KWOKRebootRequired", "False")
     driver.thaw()
     ended = stage.wait_for(
         "the NodeClaim no longer shows a repair",
