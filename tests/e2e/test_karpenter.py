@@ -127,5 +127,7 @@ def test_a_node_that_is_being_rebooted_is_no_successor(stage: RealStage) -> None
     deleted = driver.deleted(driver.originals[0])
     driver.finish()
     assert driver.rotations()[-1].host != claim or deleted.revision > ended.revision
+    added = [c.name for c in stage.changes if (c.kind, c.type) == ("Pod", "ADDED")]
+    assert added.count(driver.placeholder().name) <= 3, "the placeholder is not recreated in a loop"
     stage.api.delete("NodeClaim", claim)
     assert recorded_cause(driver, claim) == ("Deleted", None)

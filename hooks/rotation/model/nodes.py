@@ -147,11 +147,14 @@ class Node:
         tainted = any(taint.key == names.CLOSED for taint in self.taints)
         return tainted or names.CLOSED in self.labels or self.closed_at is not None
 
+    @property
+    def rebooting(self) -> bool:
+        """Whether Karpenter has tainted the Node for a reboot. The Node stays Ready while it is drained."""
+        return any(taint.key == names.REBOOTING_TAINT for taint in self.taints)
+
     def is_under_repair(self, claim: Claim | None) -> bool:
         """Return whether Karpenter's node repair is replacing or rebooting the Node of ``claim``."""
-        # A reboot deletes nothing and sets no `disrupted` taint, and the Node stays Ready while it drains.
-        rebooting = any(taint.key == names.REBOOTING_TAINT for taint in self.taints)
-        return rebooting or (claim is not None and claim.disruption == names.REPAIR_DISRUPTION)
+        return self.rebooting or (claim is not None and claim.disruption == names.REPAIR_DISRUPTION)
 
     @property
     def opted_out(self) -> bool:

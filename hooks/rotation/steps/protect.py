@@ -9,7 +9,7 @@ This module also checks whether the Node that runs the placeholder Pod can repla
 from __future__ import annotations
 
 from hooks import names
-from hooks.rotation.checks.guards import is_out_of_service
+from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.pre_delete import created_during_attempt, is_successor_due
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
@@ -86,8 +86,11 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     # placeholder Pods off a Node.
     if pod.node_name == rotation.claim.node_name or host is None or host.avoided:
         return True
-    return belongs_to_other_lane(rotation.pool, rotation.lane, host) or is_out_of_service(
-        host, rotation.view.claim_of(host)
+    # A repair counts only while its taint is set. Otherwise each new Pod would return to the same Node.
+    return (
+        host.rebooting
+        or belongs_to_other_lane(rotation.pool, rotation.lane, host)
+        or is_being_removed(host, rotation.view.claim_of(host))
     )
 
 
