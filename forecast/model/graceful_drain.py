@@ -70,7 +70,7 @@ class DrainRules:
         if deployment is None:
             return Protection(why_not="the input lacks the Deployment", lacks="deploy")
         verdict = preview_eviction(deployment, self.terms, lambda name: bool(is_single_node(name)))
-        if verdict.answer is Answer.ALLOW or deployment.pinned:
+        if verdict.answer is Answer.ALLOW or deployment.pinned or deployment.shares_node:
             return Protection(why_not=self._why_not(deployment, verdict.reason))
         if None in map(is_single_node, deployment.claims):
             return Protection(why_not="the input lacks a PersistentVolumeClaim", lacks="pvc")
@@ -78,8 +78,8 @@ class DrainRules:
         return Protection(not keeps_last, keeps_last, timeout_of(deployment, self.terms))
 
     def _why_not(self, deployment: Deployment, reason: Reason) -> str:
-        if deployment.pinned:
-            return "nodeName ties the new Pod to the same node"
+        if deployment.pinned or deployment.shares_node:
+            return "nodeName or podAffinity ties the new Pod to the same node"
         return {
             Reason.OPTED_OUT: f"the Deployment has not opted in with {self.terms.enabled_annotation}",
             Reason.NOT_A_SINGLETON: "protectLastReplica is off"

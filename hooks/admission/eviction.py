@@ -124,6 +124,11 @@ class EvictionReview:
         case, reads = EvictionCase(review, terms), EvictionReader(api)
         for _ in range(MAX_PATCH_ATTEMPTS):
             case, verdict = self._read_and_decide(case, reads)
+            if verdict.reason is Reason.LAST_REPLICA_TIMED_OUT:
+                # Between the reads of the Deployment and of its Pods, a new drain may have reset the wait.
+                case, verdict = self._read_and_decide(
+                    replace(case, deployment=Unread.UNREAD), reads
+                )
             if verdict.patch is None:
                 break
             try:

@@ -54,7 +54,8 @@ def decide(facts: Facts) -> Verdict | Read:
         ready.append(facts.pod)
     # A Pod that turns Ready comes last, because its eviction may have been allowed just before.
     ready.sort(key=lambda pod: (pod.uid != record.uid, pod.ready_since, pod.name))
-    return _Replicas(facts, ready, record).decide()
+    mounting = {pod.node_name for pod in listed if {*facts.pod.claims} <= {*pod.claims}}
+    return _Replicas(facts, ready, record, shares_claims=len(mounting) > 1).decide()
 
 
 @value_class
@@ -64,6 +65,8 @@ class _Replicas:
     facts: Facts
     ready: Sequence[Pod]
     record: KeptPod
+    shares_claims: bool
+    """Whether Pods are running with the same PersistentVolumeClaims on several nodes."""
 
     def decide(self) -> Verdict | Read:
         facts = self.facts
@@ -87,49 +90,64 @@ class _Replicas:
 
     def _evict_kept(self) -> Verdict | Read:
         facts, now = self.facts, self.facts.terms.now
-        wait = facts.deployment.min_ready
         # The youngest Pods are the most likely to run outside the drain.
-        others = _first_of_each_node(
-            [
-                pod
-                for pod in reversed(self.ready)
-                if pod.uid != facts.pod.uid and (not wait or now - pod.ready_since >= wait)
-            ]
-        )
+        others = _first_of_each_node(self._available_beside(facts.pod.uid)[::-1])
         for pod in others:
             if pod.node_name not in facts.case.replica_nodes:
                 return Read(Kind.REPLICA_NODE, "", pod.node_name)
             if not self._is_drained(pod):
                 return self._changing(pod, KeptPod(pod.uid, changed=now))
-        return facts.next_read(Kind.CLAIM) or self._wait(
-            next((pod for pod in others if not self._is_lost(pod)), None)
-        )
+        if facts.deployment.pinned or facts.deployment.shares_node:
+            return _verdict(facts, Reason.NO_SUCCESSOR_FIRST, _tied_to_node(facts))
+        # Some drivers, such as those for NFS, let several nodes mount a ReadWriteOnce volume.
+        if not self.shares_claims and self._waiting_since() is None:
+            if read := facts.next_read(Kind.CLAIM):
+                return read
+            if facts.single_node_claim:
+                follows = consequences.volume_not_shared(facts)
+                return _verdict(facts, Reason.VOLUME_NOT_SHARED, follows)
+        return self._wait(next((pod for pod in others if not self._is_lost(pod)), None))
+
+    def _available_beside(self, uid: str) -> list[Pod]:
+        now, wait = self.facts.terms.now, self.facts.deployment.min_ready
+        return [
+            pod
+            for pod in self.ready
+            if pod.uid != uid and (not wait or now - pod.ready_since >= wait)
+        ]
 
     def _wait(self, other: Pod | None) -> Verdict:
         """Decide the eviction of the kept Pod while no Pod is available outside the drain."""
-        facts, now = self.facts, self.facts.terms.now
-        if facts.single_node_claim:
-            return _verdict(facts, Reason.VOLUME_NOT_SHARED, consequences.volume_not_shared(facts))
-        since, changed = self._waiting_since() or now, self.record.changed
+        facts, record, now = self.facts, self.record, self.facts.terms.now
+        since, changed = self._waiting_since() or now, record.changed
         if self._is_overdue():
             return _verdict(facts, Reason.LAST_REPLICA_TIMED_OUT, _timed_out(facts, since))
-        # The other Pod is not being evicted, so no replacement is on its way.
-        if other is not None and now - max(since, changed or since) >= PATIENCE:
+        # The other Pod is not being evicted, so no replacement is on its way. An abandoned wait counts
+        # too, or a client that rarely retries would never get through.
+        asked = record.since if record.since and record.uid == facts.pod.uid else since
+        if other is not None and now - max(asked, changed or asked) >= PATIENCE:
             return self._changing(other, KeptPod(other.uid, since, now))
         patch = self._patch(KeptPod(facts.pod.uid, since, changed))
         return _verdict(facts, Reason.LAST_REPLICA, _delayed(facts, since, patch))
 
     def _waiting_since(self) -> datetime | None:
         """Return when the current drain began to wait for this Deployment, or None if it has not."""
-        facts, since = self.facts, self.record.since
-        if all(pod.uid != self.record.uid for pod in self.ready):
-            # Another tool may have removed the annotation.
-            return facts.case.remembered.denied_since
+        facts, now = self.facts, self.facts.terms.now
+        uid, since, changed = self.record.uid, self.record.since, self.record.changed
+        if all(pod.uid != uid for pod in self.ready):
+            # Unless the new kept Pod has just been evicted, another tool may have removed the annotation.
+            is_recent = changed is not None and now - changed < RETRY_WITHIN
+            return since if is_recent else facts.case.remembered.denied_since
         if since is None:
             return None
-        overdue = facts.terms.now - since - timeout_of(facts.deployment, facts.terms)
-        has_recovered = any(pod.ready_since > since for pod in self.ready)
-        return None if overdue >= (RETRY_WITHIN if has_recovered else FORGET_AFTER) else since
+        until = since + timeout_of(facts.deployment, facts.terms)
+        # While another Pod is available, a running drain changes the kept Pod regularly, until the timeout.
+        active = max(since, changed or since)
+        others = self._available_beside(uid)
+        has_recovered = any(pod.ready_since > since for pod in others)
+        is_used_up = active > since and until - active < RETRY_WITHIN and not has_recovered
+        is_abandoned = others and now - active >= RETRY_WITHIN and not is_used_up
+        return None if is_abandoned or now - until >= FORGET_AFTER else since
 
     def _is_overdue(self) -> bool:
         terms, since = self.facts.terms, self._waiting_since()
@@ -223,6 +241,15 @@ def _timed_out(facts: Facts, since: datetime) -> Consequences:
         " evicted. Check why the Deployment's new Pods are not Ready."
     )
     return consequences.warn_with_event(facts, names.DRAIN_TIMEOUT, format_stamp(since), note)
+
+
+def _tied_to_node(facts: Facts) -> Consequences:
+    field = "nodeName" if facts.deployment.pinned else "required podAffinity"
+    note = (
+        f"Deployment {facts.deployment.key} will have downtime when its last Pod is evicted. A replacement"
+        f" Pod cannot start on another node first. To avoid downtime, remove the {field} of its Pods."
+    )
+    return consequences.warn_with_event(facts, names.DRAIN_IMPOSSIBLE, facts.pod.uid, note)
 
 
 def _not_listed(facts: Facts, failure: ReadFailure) -> Consequences:

@@ -189,6 +189,8 @@ class Deployment:
     """The labels in the Deployment's Pod template."""
     pinned: bool = False
     """Whether the Pod template sets nodeName, so that new Pods bypass the scheduler."""
+    shares_node: bool = False
+    """Whether a required Pod affinity keeps the Deployment's Pods together on one node."""
     last_restart: Stamp = None
     """The Pod template's kubectl.kubernetes.io/restartedAt annotation, regardless of who wrote it."""
     selector: str = ""

@@ -42,7 +42,7 @@ from hooks.protocol.apps_shapes import (
 from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
 from hooks.protocol.validation import adapter_for, from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
-from hooks.rotation.model.selectors import format_selector
+from hooks.rotation.model.selectors import format_selector, matches
 
 _ROLLING_UPDATE: Final = "RollingUpdate"
 _POD_TEMPLATE_HASH: Final = "pod-template-hash"
@@ -128,6 +128,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
     ready = status.get("readyReplicas") or 0
     available = (status.get("availableReplicas") or 0) if spec.get("minReadySeconds") else ready
     selector = placement.selector(spec.get("selector"))
+    labels = (template.get("metadata") or {}).get("labels") or {}
     return Deployment(
         namespace=meta["namespace"],
         name=meta["name"],
@@ -140,7 +141,8 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         paused=bool(spec.get("paused")),
         strategy=_strategy(spec.get("strategy")),
         template=_without_hash(template),
-        pod_labels=(template.get("metadata") or {}).get("labels") or {},
+        pod_labels=labels,
+        shares_node=_attracts_itself(pod_spec, meta["namespace"], labels),
         pinned=bool(pod_spec.get("nodeName")),
         last_restart=_last_restart(template),
         selector=format_selector(selector) if selector else "",
@@ -160,6 +162,16 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         withdrawn_at=_parse_timestamp(annotations.get(names.DRAIN_WITHDRAWN_AT)),
         rollout_timeout=_parse_optional_duration(annotations.get(names.DRAIN_ROLLOUT_TIMEOUT)),
         kept_pod=_parse_kept_pod(annotations.get(names.DRAIN_KEPT_POD, "")),
+    )
+
+
+def _attracts_itself(spec: EvictedPodSpec, namespace: str, labels: dict[str, str]) -> bool:
+    terms = placement.pod_terms(spec.get("podAffinity"), {"name": "", "namespace": namespace})
+    return any(
+        term.topology_key == names.HOSTNAME_LABEL
+        and namespace in term.namespaces
+        and matches(term.selector, labels)
+        for term in terms
     )
 
 

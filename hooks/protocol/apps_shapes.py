@@ -11,7 +11,7 @@ from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_c
 from typing_extensions import TypedDict
 
 from hooks.protocol.common_fields import ConditionDetail, Name
-from hooks.protocol.core_shapes import SelectorShape, TolerationShape
+from hooks.protocol.core_shapes import PodAffinity, SelectorShape, TolerationShape
 
 
 class OwnerReferenceShape(TypedDict):
@@ -56,6 +56,9 @@ class EvictedPodSpec(TypedDict, total=False):
     nodeName: str | None
     tolerations: list[TolerationShape] | None
     volumes: list[VolumeShape] | None
+    podAffinity: Annotated[
+        PodAffinity | None, Field(validation_alias=AliasPath("affinity", "podAffinity"))
+    ]
 
 
 class EvictedPodShape(TypedDict):

@@ -115,6 +115,8 @@ def test_four_objects_and_the_claims_are_read_at_most_and_one_after_each_lost_pa
     for fixture in every(EVICTION):
         writes = fixture.expected["writes"]
         lost = sum(write.get("raises") == "Conflict" for write in writes)
+        # The timeout of a last replica is confirmed with one more read.
+        lost += "LastReplicaTimedOut" in str(fixture.expected.get("metrics"))
         claims = {each["get"] for each in writes if "volumeclaims/" in each.get("get", "")}
         assert sum("get" in write for write in writes) <= 4 + lost + len(claims)
 

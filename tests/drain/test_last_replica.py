@@ -129,6 +129,7 @@ def test_an_invalid_annotation_is_replaced(text: str) -> None:
     app = Replicas("n1", "n1")
     app.deployment["metadata"]["annotations"][names.DRAIN_KEPT_POD] = text
     assert app.denied("ba") == "a"
+    app.terminate("b")
     app.wait(TIMEOUT)
     assert app.allows("a")
 
@@ -205,3 +206,53 @@ def test_a_thousand_replicas_need_few_reads_and_still_keep_their_last_pod() -> N
     for name in ("a", "b", *others[:-1]):
         app.terminate(name)
     assert not app.allows("p997")
+
+
+@pytest.mark.parametrize("order", ["ab", "ba"])
+@pytest.mark.parametrize("minutes", [5, 11, 69])
+def test_an_eviction_that_was_never_repeated_leaves_the_next_drain_its_timeout(
+    minutes: int, order: str
+) -> None:
+    app = Replicas("n1", "n1")
+    webhook, left = app.webhook(), list(order)
+    assert not app.allows("a", webhook)
+    app.wait(minutes * 60)
+    app.cordon("n1")
+    for pause in (10, 10, TIMEOUT - 21, 1):
+        for pod in tuple(left):
+            if app.allows(pod, webhook):
+                app.terminate(pod)
+                left.remove(pod)
+        app.wait(pause)
+    (last,) = left
+    assert names.DRAIN_TIMEOUT not in app.events
+    assert app.allows(last, webhook)
+
+
+def test_a_client_that_rarely_retries_gets_through() -> None:
+    app, answers = Replicas("n1", "n1"), []
+    for _ in range(3):
+        answers.append(app.allows("a"))
+        app.wait(1800)
+    assert answers == [False, False, True]
+
+
+def beside(app: str, key: str = names.HOSTNAME_LABEL) -> Json:
+    term = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": app}}}
+    return {"affinity": {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}}
+
+
+@pytest.mark.parametrize(
+    ("spec", "denied"),
+    [
+        ({"nodeName": "n1"}, ""),
+        (beside("single"), ""),
+        (beside("cache"), "a"),
+        (beside("single", names.ZONE_LABEL), "a"),
+    ],
+)
+def test_pods_that_are_tied_to_one_node_do_not_wait(spec: Json, denied: str) -> None:
+    app = Replicas("n1", "n1")
+    app.deployment["spec"]["template"]["spec"] |= spec
+    assert app.denied("ab") == denied
+    assert (names.DRAIN_IMPOSSIBLE in app.events) is not bool(denied)

@@ -22,6 +22,10 @@ class Race:
         self.seed, self.lot, self.threads, self.own = seed, Random(seed), threads, local()
         hosts = self.lot.choices(NODES, k=self.lot.choice((2, 2, 3, 4)))
         self.app = Replicas(*hosts)
+        if seed % 3 == 0:
+            # An eviction that was never repeated.
+            self.app.allows("a")
+            self.app.wait(900)
         self.app.live.fault = lambda _verb, _name: self.own.pause()
         self.hosts = dict(zip("abcd", hosts, strict=False))
         self.ready, self.cordoned = set(self.hosts), set[str]()

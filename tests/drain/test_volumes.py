@@ -79,3 +79,12 @@ def test_a_rotation_does_not_expect_a_rollout_to_get_such_a_pod_past_its_pdb() -
     app.mount(ONCE)
     app.deployment["spec"]["template"]["spec"]["volumes"] = app.pod("a")["spec"]["volumes"]
     assert not reader.is_rolled("default", "single")
+
+
+def test_a_volume_that_is_in_use_on_two_nodes_is_no_obstacle() -> None:
+    app = Replicas("n1", "n2")
+    app.cordon("n1", "n2")
+    app.mount(ONCE)
+    assert app.denied("ab") == "a"
+    del app.live.objects["pods"]["default/b"]
+    assert not app.allows("a")
