@@ -168,6 +168,8 @@ FROZEN_ATTEMPT: Final = PREFIX + "frozen-attempt"
 
 If that attempt times out, it does not count as a failure.
 """
+LARGER_NODE: Final = PREFIX + "larger-node"
+"""Whether Karpenter has launched the larger node that this attempt asks for."""
 WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 """The ``started-at`` time of an attempt whose successor was up, but whose delete had to wait too long.
 

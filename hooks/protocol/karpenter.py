@@ -198,6 +198,7 @@ def _with_annotations(claim: Claim, annotations: ClaimAnnotations) -> Claim:
         # this count is invalid, attribute every failure to another cause, so nothing is relaxed.
         other_failures=other_failures if isinstance(other_failures, int) else sys.maxsize,
         frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
+        larger_node=annotations.get("larger_node") or None,
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.

@@ -42,6 +42,7 @@ class ClaimAnnotations(TypedDict, total=False):
     failed_at: Annotated[str, Field(alias=names.FAILED_AT)]
     retry_count: Annotated[str, Field(alias=names.RETRY_COUNT)]
     frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
+    larger_node: Annotated[str, Field(alias=names.LARGER_NODE)]
     waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
     other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]

@@ -125,7 +125,7 @@ def test_the_drain_waits_for_every_slice_of_a_gpu(stage: Pools, cpus: int) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("slices", ["0", "1"])
+@pytest.mark.parametrize("slices", ["0", "4"])
 def test_slices_that_never_come_are_named(stage: Pools, slices: str) -> None:
     old = _share_a_gpu(stage)
     stage.renew()
@@ -133,9 +133,11 @@ def test_slices_that_never_come_are_named(stage: Pools, slices: str) -> None:
     _advertise(stage, new, {GPU: slices})
     stage.pause(330)
     assert _nodes(stage) == {old}
-    slow = "PodDoesNotFit" if slices == "1" else "SurgeUnschedulable"
+    slow = "PodDoesNotFit" if slices == "4" else "SurgeUnschedulable"
     for (message,) in (stage.told(slow), stage.told("RotationFailed")):
         assert (new in message, GPU in message) == (True, True)
+        advice = "advertises 4 and the old Node 8. Configure the device plugin"
+        assert (advice in message) == (slices == "4")
 
 
 @pytest.mark.slow
@@ -176,6 +178,55 @@ def test_a_new_daemon_set_gets_a_larger_node(stage: Pools, rules: list[Object]) 
     stage.pause(240)
     assert (_sizes(stage), _warnings(stage)) == ([8], set())
     assert _longest_wait(stage) < 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("lost_at", [29, 150])
+def test_a_larger_node_that_is_lost_is_requested_again(stage: Pools, lost_at: int) -> None:
+    _outgrow(stage)
+    world = World(stage, "pa")
+    (old,) = world.claims()
+    world.register_after("3m")
+    stage.renew(surge={"readyTimeout": "15m"})
+    stage.pause(lost_at)
+    (lost,) = set(world.claims()) - {old}
+    stage.api.delete("NodeClaim", lost)
+    stage.pause(270)
+    assert _sizes(stage) == [8]
+    assert _longest_wait(stage) < 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("failures", "cpus"), [(1, 8), (2, 4)])
+def test_two_attempts_ask_for_a_larger_node(stage: Pools, failures: int, cpus: int) -> None:
+    _outgrow(stage)
+    world = World(stage, "pa")
+    world.amend_template(startupTaints=[STARTUP_TAINT])
+    stage.renew(surge={"readyTimeout": "2m", "retryBackoff": "2m"})
+    stage.wait_until("attempts fail", lambda: len(stage.told("RotationFailed")) == failures, 600)
+    world.amend_template(startupTaints=[])
+    stage.pause(330)
+    assert (len(stage.told("RotationCompleted")), max(_sizes(stage))) == (1, cpus)
+
+
+@pytest.mark.slow
+def test_a_slow_node_has_time_to_start_if_there_is_no_larger_one(stage: Pools) -> None:
+    _outgrow(stage, rule(CPU, "Lt", "6"))
+    World(stage, "pa").register_after("3m40s")
+    stage.renew()
+    stage.pause(330)
+    assert (len(stage.told("RotationCompleted")), stage.told("RotationFailed")) == (1, [])
+
+
+@pytest.mark.slow
+def test_growth_names_the_limits_that_it_uses(stage: Pools) -> None:
+    _outgrow(stage)
+    stage.limit("12")
+    stage.renew()
+    stage.pause(60)
+    (message,) = stage.told("SurgeEnlarged")
+    assert "Raise the NodePool's spec.limits (cpu: 12)" in message
+    assert (_sizes(stage), "No action" in message) == ([8], False)
 
 
 @pytest.mark.slow
@@ -351,3 +402,33 @@ def test_a_volume_helper_is_like_a_daemon_set_pod(stage: Pools) -> None:
         assert "mp-4c5r7" not in _answer(stage, *command)
     stage.pause(180)
     assert (len(stage.told("RotationCompleted")), _warnings(stage)) == (1, set())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cpu", ["1800m", "3400m"])
+def test_the_successor_has_capacity_for_a_volume_helper(stage: Pools, cpu: str) -> None:
+    world = stage.pool()
+    stage.app("a", cpu)
+    helper = _mountpoint_pod(*_nodes(stage))
+    helper["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "500m"}}
+    stage.api.apply_objects(helper)
+    world.allow(CPU, "2", "4", "8")
+    stage.pause(10)
+    stage.renew()
+    stage.pause(120)
+    assert (len(stage.told("RotationCompleted")), _sizes(stage)) == (1, [4])
+    assert _warnings(stage) == set()
+
+
+@pytest.mark.slow
+def test_an_opt_out_during_the_surge_is_no_failure(stage: Pools) -> None:
+    world = stage.pool()
+    stage.app("a", "3")
+    (old,) = _nodes(stage)
+    stage.renew()
+    stage.pause(10)
+    world.annotate_node(old, {names.DO_NOT_DISRUPT_OWNED: None})
+    stage.pause(360)
+    (message,) = stage.told("RotationPostponed")
+    assert f"karpenter.sh/do-not-disrupt on Node {old}" in message
+    assert (_nodes(stage), stage.told("RotationFailed")) == ({old}, [])

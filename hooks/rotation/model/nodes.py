@@ -66,6 +66,7 @@ class Claim:
     other_failures: int = 0
     frozen_attempt: ParsedTime = None
     waited_attempt: ParsedTime = None
+    larger_node: str | None = None
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
     due_requested: bool = False

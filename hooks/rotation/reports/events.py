@@ -179,7 +179,7 @@ _CLAMP_MESSAGES: Final = {
     ClampOutcome.ENLARGED: (
         "The old node's Pods do not fit on a new node of the same instance type ({cuts}), so "
         "noderotation asks Karpenter for a larger node. If Karpenter launches none, the rotation "
-        "continues with the old size. No action is needed."
+        "continues with the old size. {limits}"
     ),
     ClampOutcome.REFUSED: (
         "The old node's Pods do not fit on a new node of the same instance type ({cuts}). "
@@ -326,12 +326,23 @@ def clamp_events(
     if reason is None:
         return ()
     cuts = "; ".join(_format_clamped_resource(cut) for cut in clamp.cuts)
-    notes = [_CLAMP_MESSAGES[clamp.outcome].format(cuts=cuts)]
+    notes = [_CLAMP_MESSAGES[clamp.outcome].format(cuts=cuts, limits=_advise_on_limits(pool))]
     if clamp.outcome is ClampOutcome.BAND_EXCEEDED:
         # The scheduler decides only during the drain which of the Pods no longer fit.
         lead = f"{notes[0]} Any of these Pods may have to wait for another node:"
         notes = _naming_pods(lead, moving_pods) or notes
     return _attempt_events(pool, claim, reason, notes, now)
+
+
+def _advise_on_limits(pool: Pool) -> str:
+    """Return what a larger node means for the NodePool's limits. Its size is not known yet."""
+    sized = sorted(pool.limits.keys() - {"nodes"})
+    limits = ", ".join(f"{name}: {format_quantity(pool.limits[name])}" for name in sized)
+    advice = (
+        f"Raise the NodePool's spec.limits ({limits}) unless they also allow a second node of the"
+        " larger size. Without that headroom, later rotations cannot start (NoHeadroom)."
+    )
+    return advice if limits else "No action is needed."
 
 
 def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:

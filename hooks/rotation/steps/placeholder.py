@@ -10,6 +10,7 @@ Pod if the response omits it.
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -19,7 +20,7 @@ from hooks.rotation.checks.new_nodes import is_node_launched_for
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.pods import Pod
@@ -27,12 +28,13 @@ from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reader import ReadError, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT
+from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT, deadline
 from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
+from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
-from hooks.rotation.successor.larger_node import TentativeSize, launch_timeout
+from hooks.rotation.successor.larger_node import LargerNode, TentativeSize, launch_timeout
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
@@ -69,12 +71,9 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     # Omit a Pod that was preempted, has terminated or is on an unusable Node. A later sync recreates it.
     if pod.deleting or pod.phase in FINISHED_PHASES or placeholder_is_on_unusable_node(rotation):
         return DesiredPlaceholder(None, Reason.PLACEHOLDER_LOST)
-    given_up_at = larger_node_deadline(rotation)
-    if (
-        given_up_at is not None
-        and rotation.now >= given_up_at
-        and not is_node_launched_for(pod, rotation.view.obs, rotation.reader, rotation.claim)
-    ):
+    # Karpenter gets its full time again for a larger node that was lost, so that needs a new Pod too.
+    outcome = rotation.claim.larger_node
+    if outcome and larger_node_deadline(rotation) and not _is_launched(rotation, pod):
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
     reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)
@@ -86,7 +85,36 @@ def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
     if pod is None or pod.node_name or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
         return None
     created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    return add_clamped(created, launch_timeout(rotation.policy))
+    return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.claims))
+
+
+def record_larger_node(rotation: GovernedRotation) -> Changes:
+    """Return the change to the old NodeClaim that records whether Karpenter has launched a larger node."""
+    pod, recorded = rotation.view.pod, rotation.claim.larger_node
+    if pod is None:
+        return {names.LARGER_NODE: None} if recorded == LargerNode.LAUNCHED else {}
+    given_up_at = larger_node_deadline(rotation)
+    if recorded or given_up_at is None:
+        return {}
+    if _is_launched(rotation, pod):
+        return {names.LARGER_NODE: LargerNode.LAUNCHED}
+    return {names.LARGER_NODE: LargerNode.UNAVAILABLE} if rotation.now >= given_up_at else {}
+
+
+def _is_launched(rotation: GovernedRotation, pod: Pod) -> bool:
+    return is_node_launched_for(pod, rotation.view.obs, rotation.reader, rotation.claim)
+
+
+def _attempt_may_enlarge(rotation: GovernedRotation, claim: Claim) -> bool:
+    """Return whether this is the first attempt, or a second one that leaves time for a third."""
+    # Larger nodes may launch and never work, which must not make the old node expire.
+    if claim.failed_attempts != 1:
+        return claim.failed_attempts == 0
+    timetable = rotation.governed.situation.timetable
+    ends = add_clamped(rotation.started_at or rotation.now, rotation.time_limit)
+    failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=2)
+    third = timetable.calendar.first_open(timetable.retry_at(failed))
+    return add_clamped(third, rotation.time_limit) <= (deadline(claim) or NEVER)
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
@@ -192,16 +220,14 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
     view = rotation.view
     rejected = [node for node in view.obs.nodes if node.avoided and marked_for(node, claim.name)]
     new = [n for n in rejected if (own := view.claim_of(n)) and created_during_attempt(own, claim)]
-    # The time that a rejected node took to start was not spent waiting for a larger one.
-    times = (rotation.started_at or rotation.now, *(node.ready_since for node in new))
-    since = max(at for at in times if isinstance(at, datetime))
     expiring_hosts = near_deadline_hosts(rotation.governed.situation, claim.name)
     return PlaceholderContext(
         (claim.hostname or claim.node_name, *expiring_hosts),
         rotation.reader.daemon_sets(),
         frozenset(node.avoided for node in rejected if node.avoided),
         rejected_new_node=bool(new),
-        may_enlarge=rotation.now - since < launch_timeout(rotation.policy),
+        may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE
+        and _attempt_may_enlarge(rotation, claim),
     )
 
 

@@ -112,6 +112,12 @@ def _end_overdue_or_aborted(
 ) -> Decision:
     """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
     claim = rotation.claim
+    if not rotation.aborted and _is_opted_out(rotation):
+        text = (
+            f"The rotation was rolled back, because a user has set {names.DO_NOT_DISRUPT} on Node"
+            f" {claim.node_name}. Remove that annotation to have the node rotated"
+        )
+        return _postpone_attempt(rotation, Reason.OPTED_OUT, text, needs_successor=False)
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
         text = f"{_POSTPONED}. {wait.detail}"
@@ -287,6 +293,13 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
             rotation.reader.briefly(), rotation.deletion(), rotation.pool, rotation.claim
         )
     return None
+
+
+def _is_opted_out(rotation: GovernedRotation) -> bool:
+    node = None
+    with suppress(ReadError):
+        node = rotation.brief_reader.node(rotation.claim.node_name)
+    return node is not None and node.opted_out
 
 
 def _explain_timeout(rotation: GovernedRotation) -> str:

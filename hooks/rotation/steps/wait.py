@@ -49,6 +49,7 @@ from hooks.rotation.steps.placeholder import (
     desired_placeholder,
     larger_node_deadline,
     placeholder_creation_deadline,
+    record_larger_node,
 )
 from hooks.rotation.steps.pre_pull import PullProgress, advance_pre_pull
 from hooks.rotation.steps.protect import (
@@ -237,6 +238,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     # A freeze delays the attempt only if there is no placeholder Pod. Karpenter provisions a node for an
     # existing Pod even during a freeze.
     changes = record_freeze(rotation) if rotation.view.pod is None else {}
+    changes |= record_larger_node(rotation)
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:

@@ -23,6 +23,8 @@ from hooks.rotation.successor.placeholder_size import PlaceholderSize
 from hooks.rotation.successor.pod_requests import PODS_RESOURCE, max_resources, sum_resources
 from hooks.rotation.successor.requirements import integer_bounds
 
+_CLAIM_TIME: Final = timedelta(seconds=30)
+"""Three times the longest that Karpenter batches pending Pods by default."""
 _LAUNCH_TIME: Final = timedelta(minutes=2)
 _DEFAULT_MAX_PODS: Final = 110
 """The kubelet's default. A limit this high is usually configured, and does not grow with the instance."""
@@ -41,9 +43,18 @@ class TentativeSize(StrEnum):
     """The Pod needs a larger node, which Karpenter may be unable to provision."""
 
 
-def launch_timeout(policy: Policy) -> timedelta:
+class LargerNode(StrEnum):
+    """What became of an attempt's request for a larger node, as stored on the old NodeClaim."""
+
+    LAUNCHED = "launched"
+    UNAVAILABLE = "unavailable"
+
+
+def launch_timeout(policy: Policy, claims: Sequence[Claim]) -> timedelta:
     """Return how long Karpenter gets to launch a larger node. The rest of the attempt fits a smaller one."""
-    return min(_LAUNCH_TIME, policy.ready_timeout / 4)
+    # A NodeClaim has no instance type until the cloud provider has answered.
+    launching = any(not (claim.instance_type or claim.node_name) for claim in claims)
+    return min(_LAUNCH_TIME if launching else _CLAIM_TIME, policy.ready_timeout / 4)
 
 
 def larger_requests(

@@ -331,11 +331,11 @@ def _check_resources(
                 advertised = (host.allocatable or {}).get(name, zero)
                 absent = is_extended(name) and advertised < devices.get(name, 1)
                 cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
-                yield FitFailure(
-                    pod,
-                    cause,
-                    (
-                        f"requests {requested_text} of {name}, but the Node has only"
-                        f" {available_text} left"
-                    ),
+                why = (
+                    f"needs {name}, of which the Node advertises {format_quantity(advertised)} and the"
+                    f" old Node {format_quantity(devices[name])}. Configure the device plugin to"
+                    " advertise as many on new nodes, or move some of these Pods off the old Node"
+                    if absent and name in devices
+                    else f"requests {requested_text} of {name}, but the Node has only {available_text} left"
                 )
+                yield FitFailure(pod, cause, why)

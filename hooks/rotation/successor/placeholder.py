@@ -94,7 +94,7 @@ class PlaceholderContext:
     rejected_new_node: bool = False
     """Whether one of those Nodes was provisioned during the attempt."""
     may_enlarge: bool = True
-    """False once Karpenter has had its time to launch a larger node."""
+    """Whether the attempt may ask for a larger node than the old one."""
 
 
 def placeholder_name_for(claim_name: str) -> str:
@@ -179,15 +179,17 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
     clamped, tentative = sizing.clamped, _NONE
-    if _needs_larger_node(claim, sizing, context) and (
+    if _needs_larger_node(sizing, context) and (
         larger := larger_requests(
             pool, claim, node, replace(sizing, requests=requests), node_rules.required
         )
     ):
         requests, clamped = larger, replace(clamped, outcome=ClampOutcome.ENLARGED)
         tentative = {names.TENTATIVE_SIZE: TentativeSize.LARGER.value}
-    elif clamped.outcome is ClampOutcome.CLAMPED and not (
-        context.rejected_new_node or claim.failed_attempts
+    elif (
+        clamped.outcome is ClampOutcome.CLAMPED
+        and context.may_enlarge
+        and not context.rejected_new_node
     ):
         tentative = {names.TENTATIVE_SIZE: TentativeSize.ESTIMATED.value}
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
@@ -245,15 +247,14 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
     )
 
 
-def _needs_larger_node(claim: Claim, sizing: PlaceholderSize, context: PlaceholderContext) -> bool:
+def _needs_larger_node(sizing: PlaceholderSize, context: PlaceholderContext) -> bool:
     """Return whether a node of the old size is known to be too small, and a larger one is worth a try."""
     outcome = sizing.clamped.outcome
     was_too_small = context.rejected_new_node and AvoidReason.OCCUPIED in context.avoided
     too_small = outcome is ClampOutcome.BAND_EXCEEDED or (
         outcome is ClampOutcome.CLAMPED and was_too_small
     )
-    # Larger nodes may launch and never join, so attempts that get no node alternate between the sizes.
-    return too_small and context.may_enlarge and count_capacity_failures(claim) % 2 == 0
+    return too_small and context.may_enlarge
 
 
 def _not_used_by_other_rotation(claim: Claim) -> tuple[Requirement, ...]:

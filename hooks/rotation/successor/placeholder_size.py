@@ -20,6 +20,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import Quantity, Resources
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import (
+    FINISHED_PHASES,
     PODS_RESOURCE,
     PodCounts,
     daemon_overhead,
@@ -29,6 +30,7 @@ from hooks.rotation.successor.pod_requests import (
     max_resources,
     reschedulable_pods,
     reschedulable_requests,
+    sum_resources,
     total_requests,
 )
 from hooks.values import value_class
@@ -65,8 +67,9 @@ def compute_placeholder_size(
     ``daemon_sets`` has one Pod for each DaemonSet in the cluster, built from its template.
     """
     wanted, census = reschedulable_requests(pods)
+    wanted = sum_resources((wanted, total_requests(filter(_follows_its_clients, pods))))
     expected_daemons = expected_daemon_pods(pool, node, daemon_sets)
-    daemons = daemon_overhead(pods, expected_daemons)
+    daemons = daemon_overhead((p for p in pods if not _follows_its_clients(p)), expected_daemons)
     # A device plugin that is restarting advertises less than the running Pods already have.
     in_use = total_requests(pod for pod in pods if pod.phase == "Running")
     devices = {name: amount for name, amount in in_use.items() if is_extended(name)}
@@ -81,7 +84,9 @@ def compute_placeholder_size(
     if clamped.outcome is ClampOutcome.BAND_EXCEEDED:
         # Several Pods can be split across two nodes, but a single Pod that is too large needs a larger
         # node.
-        largest = reduce(max_resources, map(effective_requests, reschedulable_pods(pods)))
+        largest: Resources = reduce(
+            max_resources, map(effective_requests, reschedulable_pods(pods)), {}
+        )
         if any(
             largest.get(c.resource, 0) > c.limit + (c.band or Fraction(0)) for c in clamped.cuts
         ):
@@ -89,6 +94,14 @@ def compute_placeholder_size(
             clamped = replace(clamped, outcome=ClampOutcome.REFUSED)
     shared = {k: v for k, v in actual.items() if is_extended(k) and v > planned.get(k, 0)}
     return PlaceholderSize(requests, daemons, clamped, census, shared)
+
+
+def _follows_its_clients(pod: Pod) -> bool:
+    """Return whether the Pod is a helper that needs capacity after the drain, unknown to Karpenter."""
+    # An operator may start its Pod on every new node at once. A placeholder Pod that requested the same
+    # capacity again would then fit on none of the nodes that Karpenter provisions for it.
+    from_operator = pod.controller_kind and not pod.has_builtin_controller
+    return pod.is_node_helper and not from_operator and pod.phase not in FINISHED_PHASES
 
 
 def _with_whole_devices(wanted: Resources, cuts: Iterable[ClampedResource]) -> Resources:
