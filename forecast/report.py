@@ -135,6 +135,12 @@ def build_report(
         if each.life and (change := each.life.by_calendar)
     )
     notes += _assumption_notes(forecast, alone)
+    notes += _volume_notes(cluster.fleet, comparison)
+    if cluster.fleet.drain_rules.is_preview:
+        # Short outputs show only the first notes.
+        setting = "on" if cluster.fleet.drain_rules.terms.protect_last_replica else "off"
+        text = f"This forecast previews the graceful drain, with protectLastReplica {setting}."
+        notes.insert(0, Note(text))
     if cluster.fleet.graceful_drain:
         notes += map(Note, _graceful_drain_notes(cluster.fleet, comparison))
     if untested:
@@ -158,16 +164,25 @@ def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:
         )
 
 
+def _volume_notes(fleet: Fleet, comparison: Comparison) -> Iterator[Note]:
+    missing = {
+        f"{each.pod.namespace}/{volume.claim}"
+        for replicas in comparison.replicas.values()
+        for each in replicas
+        for volume in each.pod.volumes
+        if each.claim and volume.claim and (each.pod.namespace, volume) not in fleet.volumes
+    }
+    if missing:
+        yield Note(
+            f"The input lacks the volume of {counted(len(missing), 'PersistentVolumeClaim')}, such as"
+            f" {min(missing)}, so the forecast may move Pods that cannot move. Add pvc,pv to the kubectl"
+            " command that makes your dump."
+        )
+
+
 def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]:
     rules = fleet.drain_rules
-    if rules.is_preview:
-        setting = "on" if rules.terms.protect_last_replica else "off"
-        sides = "" if fleet.policies else " The figures for Karpenter alone include it."
-        yield f"This forecast previews the graceful drain, with protectLastReplica {setting}.{sides}"
-    elif not fleet.policies:
-        yield "The graceful drain is installed, but the figures for Karpenter alone ignore it."
-        return
-    elif not rules.has_settings:
+    if not (rules.is_preview or rules.has_settings):
         yield (
             f"The input lacks the ConfigMap {names.NAMESPACE}/{names.DRAIN_CONFIG_MAP}, so the"
             " forecast assumes the graceful drain's default settings."

@@ -164,10 +164,15 @@ items:
     metadata:
       name: till-6d5f8-k2x9w
       namespace: shop
-      labels: {app: till}
+      labels: {app: till, pod-template-hash: 6d5f8}
       ownerReferences: [{kind: ReplicaSet, name: till-6d5f8, controller: true}]
     spec: {nodeName: ip-10-0-3-43, containers: [{name: main}]}
     status: {phase: Running}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: till, namespace: shop}
+    spec: {replicas: 1, selector: {matchLabels: {app: till}}, template: {}}
+    status: {replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1}
   - apiVersion: policy/v1
     kind: PodDisruptionBudget
     metadata: {name: orders, namespace: shop}

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import partial
 from typing import NamedTuple
 
 from forecast.model.drains import Drain, busiest_moment, drains_of
 from forecast.model.fleet import Fleet
 from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import expected_end
-from forecast.model.moves import Outage, PodMove, moves_of, outages_of
+from forecast.model.moves import Outage, PodMove, moves_of, outages_of, tied_moves
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replicas, replicas_of
 from forecast.model.simulated_node import SimulatedNode
@@ -72,11 +73,15 @@ class Comparison(NamedTuple):
     replicas: Replicas
     # When each Pod that runs to completion is assumed to finish, by namespace and name.
     job_ends: Mapping[str, datetime]
+    # What ties all Ready Pods of a workload to one node, for the workloads that have such a tie.
+    ties: Mapping[Workload, str]
+    # Karpenter's drains with the graceful drain. Set only if the input has no RotationPolicy.
+    drain_only: Side | None = None
 
     @property
     def expected(self) -> Side:
         """The side that shows what will happen with the policies in the input, if there are any."""
-        return self.planned or self.alone
+        return self.planned or self.drain_only or self.alone
 
     def narrowed(
         self, pools: Container[str], keeps: Callable[[SimulatedNode], bool], only: Workload | None
@@ -96,7 +101,8 @@ class Comparison(NamedTuple):
             return _measure(names, drains, outages, moves, self.hours, self.job_ends)
 
         planned = None if self.planned is None else narrow(self.planned)
-        return self._replace(alone=narrow(self.alone), planned=planned)
+        drain_only = None if self.drain_only is None else narrow(self.drain_only)
+        return self._replace(alone=narrow(self.alone), planned=planned, drain_only=drain_only)
 
 
 def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
@@ -122,21 +128,26 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
     protections = {
         workload: fleet.protection_of(pods[0].pod) for workload, pods in replicas.items()
     }
-    # Without a policy, there is no other side on which to show a preview of the graceful drain.
-    shows_preview = fleet.drain_rules.is_preview and not fleet.policies
-    without = _side(expiries, replicas, hours, ends, protections if shows_preview else {})
-    if not fleet.policies:
-        return Comparison(hours, without, None, replicas, ends)
-    planned = _side(expiries | rotations, replicas, hours, ends, protections)
-    return Comparison(hours, without, planned, replicas, ends)
+    ties = {
+        workload: tie
+        for workload, pods in replicas.items()
+        if not workload.finite and (tie := fleet.tie_of([r.pod for r in pods if r.pod.ready]))
+    }
+    side = partial(_side, replicas=replicas, hours=hours, job_ends=ends, tied=ties)
+    result = Comparison(hours, side(expiries, {}), None, replicas, ends, ties)
+    if fleet.policies:
+        return result._replace(planned=side(expiries | rotations, protections))
+    return result._replace(drain_only=side(expiries, protections) if fleet.graceful_drain else None)
 
 
 def _side(
     by_pool: Mapping[str, Sequence[Drain]],
+    protections: Mapping[Workload, Protection],
+    *,
     replicas: Replicas,
     hours: WorkingHours,
     job_ends: Mapping[str, datetime],
-    protections: Mapping[Workload, Protection],
+    tied: Iterable[Workload],
 ) -> Side:
     drains = sorted((d for each in by_pool.values() for d in each), key=lambda drain: drain.start)
     by_origin = defaultdict(list)
@@ -146,6 +157,7 @@ def _side(
         workload: moves_of(workload, pods, by_origin, protections.get(workload, Protection()))
         for workload, pods in replicas.items()
     }
+    moves |= {workload: tied_moves(moves[workload]) for workload in tied}
     outages = sorted(
         (each for key, own in moves.items() for each in outages_of(key, replicas[key], own)),
         key=lambda outage: outage.start,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
@@ -221,25 +221,51 @@ class Fleet:
 
     def is_rolled(self, namespace: str, deployment: str) -> bool:
         """Return whether the eviction webhook restarts the Deployment instead of allowing an eviction."""
-        return self.graceful_drain and self._protection(namespace, deployment).rolls
+        return (
+            self.graceful_drain and self._protection(self.drain_rules, namespace, deployment).rolls
+        )
 
     def protection_of(self, pod: Pod) -> Protection:
         """Return what the graceful drain does for the Pod's Deployment when Karpenter drains its node."""
-        if not self.graceful_drain or not (name := deployment_name(pod)):
+        return self._pod_protection(self.drain_rules, pod) if self.graceful_drain else Protection()
+
+    def drain_hint(self, pod: Pod, *, is_single: bool) -> str:
+        """Return a remark in parentheses on whether the graceful drain could protect the Pod, or ""."""
+        rules = self.drain_rules if is_single else self.drain_rules.keeping_last_replica()
+        best = self._pod_protection(rules, pod)
+        if best.rolls or best.keeps_last or (best.lacks and not self.graceful_drain):
+            if is_single:
+                return " (the graceful drain may help: try --graceful-drain)"
+            return " (the graceful drain's protectLastReplica may help: try --protect-last-replica)"
+        return best.why_not and f" (no graceful drain, because {best.why_not})"
+
+    def tie_of(self, pods: Sequence[Pod]) -> str:
+        """Return what makes several Pods of a workload run on the same node, or "" if nothing does."""
+        if len(pods) <= 1 or any(pod.node_name != pods[0].node_name for pod in pods):
+            return ""
+        namespace = pods[0].namespace
+        for claim in (volume.claim for volume in pods[0].volumes):
+            if self.single_node_claims.get((namespace, claim)) and all(
+                any(volume.claim == claim for volume in pod.volumes) for pod in pods
+            ):
+                return f"the ReadWriteOnce volume {claim}"
+        deployment = self.deployments.get((namespace, deployment_name(pods[0]) or ""))
+        return "a required podAffinity" if deployment and deployment.shares_node else ""
+
+    def _pod_protection(self, rules: DrainRules, pod: Pod) -> Protection:
+        if not (name := deployment_name(pod)):
             return Protection()
         if not any(pods_to_drain((pod,))):
             return Protection(why_not="Karpenter stops the Pod without an eviction")
         claims = (volume.claim for volume in pod.volumes if volume.claim and not volume.ephemeral)
-        return self._protection(pod.namespace, name, *claims)
+        return self._protection(rules, pod.namespace, name, *claims)
 
-    def _protection(self, namespace: str, name: str, *claims: str) -> Protection:
+    def _protection(self, rules: DrainRules, namespace: str, name: str, *claims: str) -> Protection:
         deployment = self.deployments.get((namespace, name))
         if deployment and claims:
             # An admission webhook may have added a volume that the template lacks.
             deployment = replace(deployment, claims=claims)
-        return self.drain_rules.protection(
-            namespace, deployment, partial(self._is_single_node, namespace)
-        )
+        return rules.protection(namespace, deployment, partial(self._is_single_node, namespace))
 
     def _is_single_node(self, namespace: str, claim: str) -> bool | None:
         return self.single_node_claims.get((namespace, claim))

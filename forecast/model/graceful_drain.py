@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import field, replace
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -11,7 +11,7 @@ from hooks import names
 from hooks.drain.model import LONG_AGO, Deployment, DrainContext
 from hooks.drain.preview import DEFAULT_TIMEOUT, preview_eviction
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.rollout import find_obstacle
+from hooks.drain.rollout import Obstacle, find_obstacle
 from hooks.drain.tracking import timeout_of
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 from hooks.values import value_class
@@ -52,6 +52,10 @@ class DrainRules:
         keys = (each.key for each in self.selector.match_expressions)
         return not {*keys, *dict(self.selector.match_labels)} <= {_NAME_LABEL}
 
+    def keeping_last_replica(self) -> DrainRules:
+        """Return the same rules with ``protectLastReplica`` on."""
+        return replace(self, terms=replace(self.terms, protect_last_replica=True))
+
     def protection(
         self,
         namespace: str,
@@ -80,11 +84,15 @@ class DrainRules:
     def _why_not(self, deployment: Deployment, reason: Reason) -> str:
         if deployment.pinned or deployment.shares_node:
             return "nodeName or podAffinity ties the new Pod to the same node"
+        obstacle = find_obstacle(deployment)
+        setting = (
+            f"the strategy {deployment.strategy.type}" if obstacle is Obstacle.TYPE else obstacle
+        )
         return {
             Reason.OPTED_OUT: f"the Deployment has not opted in with {self.terms.enabled_annotation}",
             Reason.NOT_A_SINGLETON: "protectLastReplica is off"
             if deployment.replicas
             else "spec.replicas is 0",
-            Reason.NO_SUCCESSOR_FIRST: f"{find_obstacle(deployment)} lets no new Pod start first",
+            Reason.NO_SUCCESSOR_FIRST: f"{setting} lets no new Pod start first",
             Reason.VOLUME_NOT_SHARED: "only one node can mount the Pod's volume",
         }.get(reason, f"the webhook allows the eviction with the reason {reason}")

@@ -13,6 +13,7 @@ from bisect import insort
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
+from itertools import groupby
 from typing import Final, Literal, NamedTuple
 
 from forecast.model.drains import Drain
@@ -106,6 +107,24 @@ def moves_of(
         moves.append(move)
         last[replica.pod.name] = move
     return moves
+
+
+def tied_moves(moves: Sequence[PodMove]) -> list[PodMove]:
+    """Correct the moves of Pods whose replacements cannot start until all of them have left the node."""
+    result: list[PodMove] = []
+    for _, group in groupby(moves, lambda move: move.drain.life):
+        own, evicted = [], 0
+        for move in group:
+            # No replacement becomes Ready, so a PDB that is used up does not open again.
+            is_blocked = any(evicted >= max(pdb.allowed, 1) for pdb in move.replica.budgets)
+            own.append(_move(move.replica, move.drain, None) if is_blocked else move)
+            evicted += move.replica.pod.ready
+        returns = [move.back for move in own if move.back]
+        back = max(returns) if len(returns) == len(own) else None
+        result += (move._replace(back=back) for move in own)
+        if back is None:
+            break
+    return result
 
 
 def _replacement_ready(

@@ -27,6 +27,10 @@ SINGLE_REPLICA_MEANING: Final = Meaning(
     "a Deployment has only one replica",
     "the Deployment will be down during the drain until its new Pod is Ready",
 )
+SINGLE_REPLICA_ADVICE: Final = (
+    "Run two replicas on different nodes if the application supports that, or choose maintenance"
+    " windows in which the downtime is acceptable."
+)
 
 
 @value_class
@@ -45,28 +49,18 @@ class Obstacle:
 def single_replicas(fleet: Fleet) -> Mapping[str, str]:
     """Return the Pods that are the only replica of their Deployment, unless the graceful drain helps.
 
-    The keys are ``namespace/name``. A value says why an installed graceful drain does not help.
+    The keys are ``namespace/name``. A value says whether the graceful drain could help.
     """
     by_owner = defaultdict(list)
     for pods in fleet.pods.values():
         for pod in reschedulable_pods(pods):
             if pod.controller_kind == "ReplicaSet":
                 by_owner[workloads_of((pod,), ())].append(pod)
-    alone = {pod.key: fleet.protection_of(pod) for pod, *others in by_owner.values() if not others}
-    return {key: each.why_not for key, each in alone.items() if not each.rolls}
-
-
-def single_replica_advice(fleet: Fleet) -> str:
-    """Return what to do about a Deployment whose only Pod is down during a drain."""
-    if fleet.graceful_drain:
-        return (
-            "Run two replicas of the Deployment, make it meet the graceful drain's requirements"
-            " (docs/drain.md), or choose maintenance windows in which the downtime is acceptable."
-        )
-    return (
-        "Run two replicas of the Deployment, or install noderotation's optional eviction webhook, which"
-        " starts the new Pod before the old Pod is evicted."
-    )
+    return {
+        pod.key: fleet.drain_hint(pod, is_single=True)
+        for pod, *others in by_owner.values()
+        if not others and not fleet.protection_of(pod).rolls
+    }
 
 
 def find_obstacles(
@@ -118,18 +112,13 @@ def find_obstacles(
                 node.load.held.keys(),
             )
         if only_replicas := [key for key in pods if key in single_replica_pods]:
-            why = single_replica_pods
-            listed = join_first(
-                [f"Pod {key} ({why[key]})" if why[key] else f"Pod {key}" for key in only_replicas]
-            )
+            listed = join_first([f"Pod {key}{single_replica_pods[key]}" for key in only_replicas])
             yield Obstacle(
                 node,
                 SINGLE_REPLICA,
                 SINGLE_REPLICA_MEANING,
-                f"Evicting {listed} leaves its Deployment with no running Pod."
-                if len(only_replicas) == 1
-                else f"Evicting these Pods leaves their Deployments with no running Pod: {listed}.",
-                single_replica_advice(fleet),
+                f"The drain stops {listed}.",
+                SINGLE_REPLICA_ADVICE,
                 only_replicas,
             )
 

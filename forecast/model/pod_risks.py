@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple
@@ -12,7 +12,12 @@ from forecast.model.comparison import Comparison
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end, latest_end, protection_period
 from forecast.model.moves import PodMove
-from forecast.model.obstacles import DRAIN_FORCED
+from forecast.model.obstacles import (
+    DRAIN_FORCED,
+    SINGLE_REPLICA,
+    SINGLE_REPLICA_ADVICE,
+    SINGLE_REPLICA_MEANING,
+)
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
 from hooks.rotation.checks.drain_blockers import pods_to_drain
@@ -31,6 +36,8 @@ JOB_INTERRUPTED: Final = "JobInterrupted"
 PDB_EXHAUSTED: Final = "PDBExhausted"
 GRACE_PERIOD_TOO_LONG: Final = "PodGracePeriodTooLong"
 REPLICAS_ON_ONE_NODE: Final = "ReplicasOnOneNode"
+REPLICAS_TIED_TO_NODE: Final = "ReplicasTiedToNode"
+GRACEFUL_DRAIN_TOO_SHORT: Final = "GracefulDrainTooShort"
 SINGLE_STATEFUL_POD: Final = "SingleStatefulPod"
 DATABASE_PRIMARY: Final = "DatabasePrimary"
 EXPLANATIONS: Final = MappingProxyType(
@@ -79,8 +86,28 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
             (
                 "Add a PodDisruptionBudget that keeps one Pod, and spread the Pods with"
-                " topologySpreadConstraints. For a Deployment, the graceful drain's setting"
-                " protectLastReplica also keeps one Pod."
+                " topologySpreadConstraints."
+            ),
+        ),
+        REPLICAS_TIED_TO_NODE: (
+            Meaning(
+                "the replicas of a workload must share a node",
+                "no new Pod starts until all old Pods have stopped, and a PodDisruptionBudget only"
+                " blocks the drain",
+            ),
+            (
+                "Let the Pods run on different nodes, for example with a ReadWriteMany volume, or choose"
+                " maintenance windows in which the downtime is acceptable."
+            ),
+        ),
+        GRACEFUL_DRAIN_TOO_SHORT: (
+            Meaning(
+                "the graceful drain ends before a new Pod is Ready",
+                "the Deployment is down in between",
+            ),
+            (
+                "Raise the graceful drain's rolloutTimeout, or the Deployment's rollout-timeout"
+                " annotation. Keep the NodePool's terminationGracePeriod well above that timeout."
             ),
         ),
         SINGLE_STATEFUL_POD: (
@@ -102,6 +129,7 @@ EXPLANATIONS: Final = MappingProxyType(
                 " and that the clients reconnect."
             ),
         ),
+        SINGLE_REPLICA: (SINGLE_REPLICA_MEANING, SINGLE_REPLICA_ADVICE),
     }
 )
 """The explanation and the advice for each code, from the most serious to the least."""
@@ -148,12 +176,13 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
                 if replica.pod.key not in named and not workload.finite:
                     found += _eviction_risks(replica, is_planned=replica.claim.pool in policies)
                 risks += (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
-        risks += (r for r in _one_node_risks(fleet, workload, replicas) if r.claim.name in claims)
+        risks += (r for r in _one_node_risks(fleet, workload, comparison) if r.claim.name in claims)
         for move in comparison.expected.moves[workload] if workload.finite else ():
             claim = claims.get(move.drain.life.origin)
             if claim and _may_interrupt(fleet, plan, policies.get(claim.pool), move):
                 detail = "is killed if it is still running at"
                 risks.append(PodRisk(JOB_INTERRUPTED, move.replica.pod, claim, detail, move.left))
+    risks += _outage_risks(fleet, comparison, policies)
     order = list(EXPLANATIONS)
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
 
@@ -169,23 +198,49 @@ def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
         yield PodRisk(GRACE_PERIOD_TOO_LONG, pod, claim, detail)
 
 
-def _one_node_risks(
-    fleet: Fleet, workload: Workload, replicas: Sequence[Replica]
+def _outage_risks(
+    fleet: Fleet, comparison: Comparison, planned: Container[str]
 ) -> Iterator[PodRisk]:
+    """Yield the cause of each Deployment's first outage, if no other warning names it."""
+    side = comparison.expected
+    for workload, outage in {each.workload: each for each in reversed(side.outages)}.items():
+        move = next(each for each in side.moves[workload] if each.left == outage.start)
+        pod, claim = move.replica.pod, move.replica.claim
+        if claim is None or pod.controller_kind != "ReplicaSet":
+            continue
+        protection = fleet.protection_of(pod)
+        if not (protection.rolls or protection.keeps_last):
+            if outage.replicas == 1 and claim.pool not in planned:
+                hint = fleet.drain_hint(pod, is_single=True)
+                yield PodRisk(SINGLE_REPLICA, pod, claim, f"is the only Ready replica{hint}")
+        elif move.how == "evicted" and outage.start - move.drain.start >= protection.timeout:
+            timeout = format_human_duration(protection.timeout)
+            detail = f"is evicted after the graceful drain's timeout of {timeout}"
+            yield PodRisk(GRACEFUL_DRAIN_TOO_SHORT, pod, claim, detail)
+        elif move.how == "forced" and move.drain.grace and not move.replica.lasting_blocker:
+            grace = format_human_duration(move.drain.grace)
+            detail = f"is deleted because of the node's terminationGracePeriod of {grace}"
+            yield PodRisk(GRACEFUL_DRAIN_TOO_SHORT, pod, claim, detail)
+
+
+def _one_node_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> Iterator[PodRisk]:
     """Yield one risk, for the first Pod, if nothing keeps one drain from evicting all of several replicas."""
-    ready = [each for each in replicas if each.pod.ready]
+    ready = [each for each in comparison.replicas[workload] if each.pod.ready]
     if workload.finite or len(ready) <= 1 or len({each.pod.node_name for each in ready}) > 1:
+        return
+    pod, claim = ready[0].pod, ready[0].claim
+    if claim is not None and (tie := comparison.ties.get(workload)):
+        yield PodRisk(REPLICAS_TIED_TO_NODE, pod, claim, f"is tied to the other replicas by {tie}")
         return
     if any(
         each.has_role_pdb or any(pdb.allowed < len(ready) for pdb in each.budgets) for each in ready
     ):
         return
-    pod, claim = ready[0].pod, ready[0].claim
     protection = fleet.protection_of(pod)
     if claim is not None and not (protection.keeps_last or protection.rolls):
         detail = f"is on the node that has all {len(ready)} Ready Pods of {workload.title}"
-        why_not = protection.why_not and f" ({protection.why_not})"
-        yield PodRisk(REPLICAS_ON_ONE_NODE, pod, claim, detail + why_not)
+        hint = fleet.drain_hint(pod, is_single=False)
+        yield PodRisk(REPLICAS_ON_ONE_NODE, pod, claim, detail + hint)
 
 
 def _workload_risks(

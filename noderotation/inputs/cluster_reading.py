@@ -17,7 +17,7 @@ from typing import Final, TypeVar
 from typing_extensions import override
 
 from forecast.model.fleet import Fleet
-from forecast.model.graceful_drain import Protection
+from forecast.model.graceful_drain import DrainRules, Protection
 from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.cluster.resources import UNFINISHED
@@ -215,9 +215,9 @@ class RecordingFleet(Fleet):
         return super().volume(pod, volume)
 
     @override
-    def _protection(self, namespace: str, name: str, *claims: str) -> Protection:
+    def _protection(self, rules: DrainRules, namespace: str, name: str, *claims: str) -> Protection:
         self.asked.add(Query("Deployment", namespace, name))
-        return super()._protection(namespace, name, *claims)
+        return super()._protection(rules, namespace, name, *claims)
 
     @override
     def _is_single_node(self, namespace: str, claim: str) -> bool | None:

@@ -21,7 +21,7 @@ from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
-    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,hpa,deploy,sts,jobs,pvc,rotationpolicies"
+    "kubectl get nodepools,nodeclaims,nodes,pods,pdb,hpa,deploy,sts,ds,jobs,pvc,pv,rotationpolicies"
     " -A -o json"
 )
 
@@ -81,7 +81,7 @@ def _from_cluster(source: Source, notes: list[str]) -> Snapshot:
 def _with_graceful_drain(loaded: Snapshot, source: Source) -> Snapshot:
     rules = replace(loaded.fleet.drain_rules, is_preview=True)
     if source.protect_last_replica:
-        rules = replace(rules, terms=replace(rules.terms, protect_last_replica=True))
+        rules = rules.keeping_last_replica()
     return replace(loaded, fleet=replace(loaded.fleet, graceful_drain=True, drain_rules=rules))
 
 

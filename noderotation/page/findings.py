@@ -11,7 +11,6 @@ from forecast.check_report import Row
 from forecast.model import causes, pod_risks
 from forecast.model.causes import Meaning
 from forecast.model.moves import Outage
-from forecast.model.obstacles import SINGLE_REPLICA, SINGLE_REPLICA_MEANING, single_replica_advice
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local
@@ -158,32 +157,25 @@ class _Groups:
 
     def add_outages(self, report: Report) -> None:
         """Add the workloads that lose all replicas, unless a warning about a node or Pod covers them."""
-        planned = {each.pool.name for each in report.plan.pools}
         first: dict[Workload, Outage] = {}
         for outage in report.comparison.expected.outages:
             first.setdefault(outage.workload, outage)
-        named = {
-            risk.pod.key for risk in report.risks if risk.code == pod_risks.REPLICAS_ON_ONE_NODE
+        codes = {
+            pod_risks.REPLICAS_ON_ONE_NODE,
+            pod_risks.REPLICAS_TIED_TO_NODE,
+            pod_risks.GRACEFUL_DRAIN_TOO_SHORT,
         }
+        named = {risk.pod.key for risk in report.risks if risk.code in codes}
         for workload, outage in first.items():
-            if any(each.pod.key in named for each in report.comparison.replicas[workload]):
-                continue
-            if outage.replicas > 1:
-                code, meaning, advice = "", _ALL_REPLICAS_MEANING, _ALL_REPLICAS_ADVICE
-            elif workload.kind in {"Deployment", "ReplicaSet"} and outage.pool not in planned:
-                code, meaning, advice = (
-                    SINGLE_REPLICA,
-                    SINGLE_REPLICA_MEANING,
-                    single_replica_advice(report.fleet),
-                )
-            else:
+            pods = (each.pod.key for each in report.comparison.replicas[workload])
+            if outage.replicas == 1 or not named.isdisjoint(pods):
                 continue
             start = local(outage.start, report.zone_of(outage.pool), "%a %d %b %H:%M %Z")
             replicas = counted(outage.replicas, "replica")
             detail = f"The workload has {replicas}, and is first down on {start}."
-            effect = _effect(code, meaning)
+            effect = _effect("", _ALL_REPLICAS_MEANING)
             each = Affected("workload", workload.title, outage.pool, WARNING, detail, effect)
-            self._add(code, meaning, advice, each)
+            self._add("", _ALL_REPLICAS_MEANING, _ALL_REPLICAS_ADVICE, each)
 
     def add_risk(self, risk: pod_risks.PodRisk, report: Report) -> None:
         meaning, advice = pod_risks.EXPLANATIONS[risk.code]

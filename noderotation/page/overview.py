@@ -109,7 +109,7 @@ def pool_rows(report: Report) -> list[PoolRow]:
         name = alone.pool.name
         plan, is_selected = planned.get(name, alone), name in planned
         level, outlook = _outlook(plan, is_selected=is_selected, is_fatal=name in fatal)
-        measures = report.comparison.alone.pools[name]
+        measures = (report.comparison.drain_only or report.comparison.alone).pools[name]
         rows.append(PoolRow(plan, is_selected, report.zone_of(name), level, outlook, measures))
     return sorted(rows, key=lambda row: (LEVELS.index(row.level), -len(row.expiries), row.name))
 

@@ -8,7 +8,18 @@ from pathlib import Path
 import pytest
 
 from hooks import names
-from tests.forecast.dumps import Object, budget, deployment, node, planned, pod, policy, pool, run
+from tests.forecast.dumps import (
+    EXAMPLE,
+    Object,
+    budget,
+    deployment,
+    node,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+)
 from tests.forecast.served import run_on, serving
 from tests.forecast.test_alone import EVICTION_SERVER, WEBHOOK
 
@@ -17,6 +28,7 @@ ONE, WEB = pod("web", "a"), deployment("web")
 TWO = (ONE, pod("web", "b", nodeName="a"), deployment("web", replicas=2))
 MOUNTING = {"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]}}
 STORING = deployment("web", template=MOUNTING)
+SHARING = (*(pod("web", n, None, nodeName="a", **MOUNTING["spec"]) for n in "ab"), TWO[2])
 BY_LABEL = WEBHOOK | {"webhooks": [{"namespaceSelector": {"matchLabels": {"drain": "on"}}}]}
 SINGLE, TOGETHER = (True, ["SingleReplica"]), (True, ["ReplicasOnOneNode"])
 AVAILABLE = (False, list[str]())
@@ -45,7 +57,7 @@ def outcome(*objects: Object, flags: str = "") -> tuple[bool, list[str]]:
 @pytest.mark.parametrize(
     ("objects", "why"),
     [
-        ([deployment("web", strategy={"type": "Recreate"})], "spec.strategy.type"),
+        ([deployment("web", strategy={"type": "Recreate"})], "strategy Recreate"),
         ([deployment("web", strategy={"rollingUpdate": {"maxUnavailable": 1}})], "maxUnavailable"),
         ([deployment("web", paused=True)], "spec.paused"),
         ([deployment("web", template={"spec": {"nodeName": "a"}})], "nodeName"),
@@ -150,3 +162,69 @@ def test_the_status_of_a_pool_knows_whether_a_rollout_gets_past_a_pdb(
     with serving([*BASE[:2], node("a", "20h"), *app, first, EVICTION_SERVER]) as server:
         status = run_on(server, tmp_path, f"status {pool()['metadata']['name']}")
     assert ("PodDisruptionBudget" in status) is is_blocked, status
+
+
+def said(flags: str, *objects: Object) -> str:
+    return " ".join(run(f"plan --for 3d {flags}", *objects).stdout.split())
+
+
+def test_a_note_names_missing_volumes() -> None:
+    app = SHARING[0], claim("ReadWriteOnce") | {"spec": {"volumeName": "disk"}}
+    disk = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk"}}
+    assert "Add pvc,pv to" in said("", *BASE, *app)
+    assert "Add pvc,pv to" not in said("", *BASE, *app, disk | {"spec": {}})
+    assert ",ds,jobs,pvc,pv," in said("--help")
+
+
+@pytest.mark.parametrize("flags", ["", "--protect-last-replica"])
+@pytest.mark.parametrize("pdbs", [[], [budget("web", 1)]])
+def test_nothing_keeps_replicas_that_share_a_volume(flags: str, pdbs: list[Object]) -> None:
+    tied = outcome(*SHARING, *pdbs, claim("ReadWriteOnce"), flags=flags)
+    assert tied == (True, ["ReplicasTiedToNode"])
+    free = outcome(*SHARING, *pdbs, claim("ReadWriteMany"), flags=flags)
+    assert free == (AVAILABLE if flags or pdbs else TOGETHER)
+
+
+def test_a_pdb_on_tied_replicas_blocks_a_drain_without_a_time_limit() -> None:
+    objects = *BASE, *SHARING, budget("web", 1), claim("ReadWriteOnce")
+    endless = json.loads(json.dumps(objects).replace('"terminationGracePeriod"', '"unused"'))
+    assert "drops to 1 of 2 Ready Pods" in said("--workload shop/web-5d8", *endless)
+
+
+def test_an_installed_webhook_counts_without_a_policy() -> None:
+    objects = *BASE[1:], *TWO, WEBHOOK, settings(protectLastReplica="true")
+    plan = planned(*objects)
+    assert (plan["outages"], bool(plan["karpenterAlone"]["outages"])) == ([], True)
+    assert "No workload loses" in said("", *objects)
+
+
+@pytest.mark.parametrize("app", [(ONE, WEB), TWO])
+def test_the_answer_names_a_timeout_that_is_too_short(app: tuple[Object, ...]) -> None:
+    short = WEBHOOK, settings(rolloutTimeout="20s", protectLastReplica="true")
+    answer = said("--workload shop/web-5d8", *BASE, *app, *short)
+    assert "timeout of 20s" in answer
+    assert "What to do: Raise" in answer
+
+
+@pytest.mark.parametrize("base", [BASE, BASE[1:]])
+@pytest.mark.parametrize("flags", ["", "-o json", "-o html", "-o markdown --all", "--node a"])
+def test_every_output_warns_about_replicas(base: tuple[Object, ...], flags: str) -> None:
+    answer = said(flags, *base, *TWO, pod("till", "a"))
+    assert "SingleReplica" in answer or "has only one replica" in answer
+    assert "ReplicasOnOneNode" in answer
+
+
+def test_the_webhook_is_advised_only_where_it_can_help() -> None:
+    assert "--graceful-drain" in said("", *BASE, ONE, WEB)
+    assert "--protect-last-replica" in said("", *BASE, *TWO)
+    paused = said("", *BASE, ONE, deployment("web", paused=True))
+    assert ("--graceful-drain" in paused, "spec.paused" in paused) == (False, True)
+
+
+def test_the_note_about_a_preview_comes_first() -> None:
+    assert "previews" in planned(*BASE, ONE, WEB, flags="--graceful-drain")["notes"][0]
+
+
+def test_the_example_shows_the_preview() -> None:
+    flags = "--for 8d --at 2026-11-02T16:00:00Z --graceful-drain --workload shop/till"
+    assert "Deployment shop/till stays available" in said(f"{EXAMPLE} {flags}")

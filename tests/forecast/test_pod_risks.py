@@ -55,7 +55,10 @@ def test_each_harmed_pod_has_a_finding(
     objects: list[Object], code: str, policies: list[Object]
 ) -> None:
     name = f"shop/{objects[0]['metadata']['name']}"
-    assert risks(planned(*policies, pool(), A, *objects)) == [(code, name)]
+    # With a policy, SingleReplica is a finding about the node instead.
+    is_single = not policies and code in {"PDBExhausted", "PodGracePeriodTooLong"}
+    expected = [(code, name)] + [("SingleReplica", name)] * is_single
+    assert risks(planned(*policies, pool(), A, *objects)) == expected
     text = run("plan --for 3d", *policies, pool(), A, *objects).stdout
     assert (code in text, name in text) == (True, True)
 

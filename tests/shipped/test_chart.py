@@ -211,6 +211,8 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
         ({"replica": 3}, "replica"),
         ({"image": {"repository": "example.com/ours:1"}}, "repository"),
         ({"drain": {"rolloutTimeout": "10"}}, "rolloutTimeout"),
+        ({"drain": {**ON, "rolloutTimeout": "24h1s"}}, "at most 24h"),
+        ({"drain": {**ON, "rolloutTimeout": "0s"}}, "a positive duration"),
         ({"drain": {**ON, "certificate": "own"}}, "--set-file drain.caBundle"),
         ({"drain": {**ON_HOST, "hostPorts": {"metrics": 8443}}}, "are both 8443"),
         ({"drain": {**ON_HOST, "hostPorts": {"webhook": 443}}}, "webhook"),

@@ -3,6 +3,13 @@
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
   {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
 {{- end }}
+{{- with $drain.rolloutTimeout }}
+  {{- $start := now }}
+  {{- $seconds := ((dateModify . $start).Sub $start).Seconds }}
+  {{- if and $drain.enabled (or (le $seconds 0.0) (gt $seconds 86400.0)) }}
+    {{- fail (printf "drain.rolloutTimeout is %q. Write a positive duration of at most 24h, such as 10m." .) }}
+  {{- end }}
+{{- end }}
 {{- if hasKey (.Values.env | default dict) "NODEROTATION_PLACEHOLDER_IMAGE" }}
   {{- fail "Do not set env.NODEROTATION_PLACEHOLDER_IMAGE. Set the value placeholderImage instead." }}
 {{- end }}

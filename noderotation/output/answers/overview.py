@@ -20,12 +20,15 @@ _MAIN_MEASURES: Final = 4
 
 def alone_headline(report: Report, place: str = "") -> str:
     """Return two sentences on how many nodes Karpenter expires, and how many workloads go down."""
-    total = report.comparison.alone.total
+    total = report.comparison.expected.total
     if not total.expired:
         return f"Karpenter expires no node{place} {parts.period(report)}."
     burst = f"up to {total.most_at_once:,} at once ({parts.when(report, total.most_at_once_at)})"
+    setup = (
+        "With only the graceful drain" if report.fleet.graceful_drain else "Without noderotation"
+    )
     text = (
-        f"Without noderotation, Karpenter expires {counted(total.expired, 'node')}{place}"
+        f"{setup}, Karpenter expires {counted(total.expired, 'node')}{place}"
         f" {parts.period(report)}: {total.in_working_hours:,} in working hours, and"
         f" {burst if total.most_at_once > 1 else 'only one at a time'}."
     )
@@ -39,7 +42,7 @@ def alone_headline(report: Report, place: str = "") -> str:
 
 def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:
     """Yield the answer for a cluster without a RotationPolicy, or for a NodePool that none selects."""
-    side = report.comparison.alone
+    side = report.comparison.expected
     place = "" if pool is None else f" of NodePool {pool}"
     yield alone_headline(report, place)
     yield parts.fatal_findings(report)
@@ -76,7 +79,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
 def _pool_table(report: Report) -> Table:
     rows = []
     for each in report.alone.pools:
-        measures = report.comparison.alone.pools[each.pool.name]
+        measures = report.comparison.expected.pools[each.pool.name]
         numbers = (
             sum(not life.generation for life in each.lives),
             measures.expired,

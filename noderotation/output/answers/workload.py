@@ -7,7 +7,7 @@ from datetime import datetime
 
 from forecast.model.comparison import Side, downtime_of
 from forecast.model.moves import POD_START, PodMove, most_pods_away
-from forecast.model.pod_risks import JOB_INTERRUPTED, is_let_finish
+from forecast.model.pod_risks import EXPLANATIONS, JOB_INTERRUPTED, is_let_finish
 from forecast.model.replicas import Replica
 from forecast.report import Report
 from forecast.selection import Selection, pods_of
@@ -59,13 +59,15 @@ def one_workload(
     if selection.windows is not None:
         yield Items("window", list(window_sentences(report, selection)))
     protection = report.fleet.protection_of(replicas[0].pod)
-    if protection.why_not and comparison.expected.outages:
+    if protection.why_not and comparison.expected.outages and workload not in comparison.ties:
         yield f"The plan does not count on the graceful drain, because {protection.why_not}."
     yield parts.fatal_findings(report)
     yield _move_table(report, selection, workload)
     yield parts.late_nodes(report)._replace(wanted=1)
     yield from parts.remarks(report, complete=complete, pods={each.pod.key for each in replicas})
     if not workload.finite:
+        codes = dict.fromkeys(risk.code for risk in report.risks if not complete)
+        yield Items("suggestion", [f"What to do: {EXPLANATIONS[code][1]}" for code in codes])
         future = any(move.drain.life.generation for move in comparison.expected.moves[workload])
         yield (
             f"A new Pod is assumed to be Ready {roughly(POD_START)} after it has a node."
@@ -111,6 +113,8 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
         return f"has no Ready Pod now.{count}"
     if not outages:
         fewest = ready - most_pods_away(moves)
+        if fewest < ready and workload in report.comparison.ties:
+            return f"drops to {fewest} of {len(replicas)} Ready Pods {scope}, and blocks the drain.{count}"
         is_stateful = workload.kind not in {"Deployment", "ReplicaSet"}
         if is_stateful and fewest < ready and 2 * fewest <= len(replicas):
             return (
