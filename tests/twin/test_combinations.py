@@ -9,6 +9,7 @@ import pytest
 
 from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.kubelets import READY_AFTER
+from simulator.cluster.objects import is_terminating
 from tests.scenarios.stage import Object
 from tests.twin import catalogue
 from tests.twin.apps import SMALL, App
@@ -16,6 +17,7 @@ from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.measures import EXPIRED, FORCED, OUTAGE
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, counts, judged, singles
+from tests.twin.timeline import is_service, node_of
 from tests.twin.verdict import nodes_lost_to_bad_nodes
 
 pytestmark = pytest.mark.slow
@@ -148,3 +150,21 @@ def test_a_pdb_for_one_member_is_not_forced_before_the_last_window() -> None:
         it.create("policy/v1", PDB, {"selector": selector, "minAvailable": 1})
 
     no_worse(Cluster([app(primary)], 12 * DAY), FORCED)
+
+
+def test_a_stuck_pod_that_a_user_moves_to_an_old_node_still_reveals_the_bad_image() -> None:
+    def rescued(it: App) -> None:
+        """Just before the verdict, a user cordons the new node and makes the Pod fit on an old one."""
+        catalogue.single(it)
+
+        def rescue() -> None:
+            (pod,) = it.pods()
+            it.api.patch("Node", node_of(pod), {"spec": {"unschedulable": True}})
+            it.change("Deployment", template=it.template(SMALL))
+
+        it.when(lambda pod: is_service(pod) and is_terminating(pod), 14 * MINUTE, rescue)
+
+    bad_image = app(catalogue.bad_image, DAY, repair=NEVER)
+    run = judged(Cluster([app(rescued), *singles(2), bad_image], duration=10 * DAY))
+    assert len(nodes_lost_to_bad_nodes(run)) == 1
+    assert "only a Pod on another node became Ready" in run.messages("RotationHalted")[0]

@@ -78,6 +78,12 @@ def lags_during_drain(
     )
 
 
+def recovered_only_elsewhere(reader: Reader, move: Move, workload: Workload) -> bool:
+    """Return whether a new Pod of the workload is Ready, although no workload is Ready on the successor."""
+    has_ready_pod = any(pod.ready for pod in moved_pods(reader, move, workload))
+    return has_ready_pod and not ready_pods_to_move(reader.pods_on(move.successor))
+
+
 def got_no_node(reader: Reader, move: Move, workload: Workload) -> bool:
     """Return whether a rotation without a successor has left a Pod of the workload unscheduled."""
     return not move.surge and any(not pod.node_name for pod in moved_pods(reader, move, workload))

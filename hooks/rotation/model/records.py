@@ -85,6 +85,8 @@ class Move:
     """The title of each workload that starts slowly, and the seconds that its Pods needed."""
     waiting: bool = False
     """Whether only slow workloads are awaited, so that the rotation does not count as a running one."""
+    stalled: str = ""
+    """The title of a workload whose Pod has failed on a canary's node for half of its time to recover."""
 
     @property
     def tests_revision(self) -> bool:

@@ -17,7 +17,12 @@ from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import belongs_to, read_pods
-from hooks.rotation.health.evidence import fails_on_new_node, got_no_node, lags_during_drain
+from hooks.rotation.health.evidence import (
+    fails_on_new_node,
+    got_no_node,
+    lags_during_drain,
+    recovered_only_elsewhere,
+)
 from hooks.rotation.health.recovery import (
     has_relapsed,
     has_scaled_down,
@@ -263,10 +268,24 @@ class _Verification:
         if self._only_waits(in_time):
             return waiting + self._begin_waiting(first)
         if recovered is None or not has_relapsed(view.reader, move, first, recovered):
-            return waiting
+            return waiting + self._note_stall(first)
         # Pods that crash a while after each start must not pass the soak between two crashes.
         relapsed = replace(move, recovered=None, relapsed=True)
         return waiting + Review(Upkeep({self._key: to_annotation(relapsed)}))
+
+    def _note_stall(self, workload: Workload) -> Review:
+        """Record a Pod's failure on a canary's node, because the Pod may be replaced before the verdict."""
+        view, move = self._view, self._move
+        since = view.now - time_to_recover(move, self._policy.safety, workload) / 2
+        is_tested = move.canary and move.surge and move.changes_revision and not workload.finite
+        stalls = (
+            is_tested
+            and not move.stalled
+            and self._completed <= since
+            and is_stuck(view.reader, move, workload, since)
+            and fails_on_new_node(view.reader, view.obs.claims, move, workload)
+        )
+        return Review(self._store(replace(move, stalled=workload.title))) if stalls else Review()
 
     def _only_waits(self, awaited: list[Workload]) -> bool:
         """Return whether the lane's place should now be freed, because all lagging workloads start slowly."""
@@ -393,6 +412,14 @@ class _Verification:
         unproven = may_be_unproven and move.tests_revision and proof is None
         if unproven and _is_not_ready(view, move.successor):
             return self._end_with(Setback(move, blames_nodes=True))
+        stalled = next((each for each in move.workloads if each.title == move.stalled), None)
+        if unproven and stalled and recovered_only_elsewhere(view.reader, move, stalled):
+            cause = "A Pod stayed unready on that Node, and only a Pod on another node became Ready"
+            failed, broken = (
+                replace(move, workloads=(stalled,)),
+                replace(self._describe(stalled), cause=cause),
+            )
+            return self._end_with(Setback(failed, blames_nodes=True, broken=(broken,)))
         recovered = move.recovered or view.now.replace(microsecond=0)
         # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
         # then a canary again. Nor does a soak add anything if the old node had the same revision.
@@ -406,7 +433,7 @@ class _Verification:
                 return Review(self._store(soaking) + Upkeep(resync_after=delay))
         verified = replace(move, workloads=(), canary=False, recovered=None, relapsed=False)
         proven = False if move.tests_revision else None
-        verified = replace(verified, proven=proven, startups=(), waiting=False)
+        verified = replace(verified, proven=proven, startups=(), waiting=False, stalled="")
         took = format_go_duration(elapsed(self._completed, view.now))
         fields = (("nodeclaim", move.claim), ("took", took))
         line = LogLine(
