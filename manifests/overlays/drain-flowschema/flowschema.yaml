@@ -45,7 +45,7 @@ spec:
             namespace: node-rotation-system
       resourceRules:
         - apiGroups: ["", apps]
-          resources: [pods, nodes, events, replicasets, deployments]
+          resources: [pods, nodes, events, persistentvolumeclaims, replicasets, deployments]
           verbs: [get, list, patch]
           namespaces: ["*"]
           clusterScope: true
