@@ -92,7 +92,11 @@ def copy_of_the_package(folder: Path) -> Path:
             ["The rotation and the drain decide"],
         ),
         ("hooks/rotation/model/durations.py", "import hooks.settings", [LAYERS, PURE_FORECAST]),
-        ("hooks/drain/verdict.py", "import structlog", ["The rotation and the drain decide"]),
+        (
+            "hooks/drain/verdict.py",
+            "import structlog",
+            [PURE_FORECAST, "The rotation and the drain decide"],
+        ),
         ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
         ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.wait", [CORE_LAYERS]),

@@ -421,7 +421,7 @@ def test_the_successor_has_capacity_for_a_volume_helper(stage: Pools, cpu: str) 
 
 
 @pytest.mark.slow
-def test_an_opt_out_during_the_surge_is_no_failure(stage: Pools) -> None:
+def test_an_opt_out_during_the_surge_is_named(stage: Pools) -> None:
     world = stage.pool()
     stage.app("a", "3")
     (old,) = _nodes(stage)
@@ -429,6 +429,6 @@ def test_an_opt_out_during_the_surge_is_no_failure(stage: Pools) -> None:
     stage.pause(10)
     world.annotate_node(old, {names.DO_NOT_DISRUPT_OWNED: None})
     stage.pause(360)
-    (message,) = stage.told("RotationPostponed")
+    (message,) = stage.told("RotationFailed")
     assert f"karpenter.sh/do-not-disrupt on Node {old}" in message
-    assert (_nodes(stage), stage.told("RotationFailed")) == ({old}, [])
+    assert (_nodes(stage), stage.told("RotationPostponed")) == ({old}, [])

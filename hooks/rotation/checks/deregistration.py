@@ -18,7 +18,6 @@ from hooks.rotation.model.durations import (
     SECOND,
     ZERO,
     add_clamped,
-    format_timestamp,
 )
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Policy
@@ -77,10 +76,7 @@ def plan_deregistration(
     # A failed read does not cut short a wait that was safe when it began.
     if obstacle is not None and not (since and obstacle.unreadable):
         return obstacle
-    blocker = (
-        f"The drain waits until {format_timestamp(ends_at)}, so that load balancers can deregister "
-        f"Node {node.name}"
-    )
+    blocker = f"The drain waits so that load balancers can deregister Node {node.name}"
     return Deregistration(ends_at, since is None, blocker if now < ends_at else "", expires)
 
 

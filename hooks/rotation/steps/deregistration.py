@@ -14,6 +14,7 @@ from hooks.rotation.checks.deregistration import (
     plan_deregistration,
 )
 from hooks.rotation.context import GovernedRotation
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeregisterNode, EmitEvent, Write
 from hooks.rotation.reports.events import attempt_event, event_about, event_name, with_period
@@ -32,7 +33,7 @@ def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...
         return (DeregisterNode(claim.node_name, claim.name, None),) if is_out else (), None
     if not (plan.begins and is_last_obstacle):
         return (), plan.ends_at
-    note = f"{plan.blocker} (surge.deregistrationDelay)."
+    note = f"{plan.blocker}. surge.deregistrationDelay ends at {format_timestamp(plan.ends_at)}."
     # The Event comes before the label, because a sync that finds the label does not report it again.
     return (
         rotation.claim_precondition(),

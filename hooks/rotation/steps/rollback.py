@@ -112,12 +112,6 @@ def _end_overdue_or_aborted(
 ) -> Decision:
     """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
     claim = rotation.claim
-    if not rotation.aborted and _is_opted_out(rotation):
-        text = (
-            f"The rotation was rolled back, because a user has set {names.DO_NOT_DISRUPT} on Node"
-            f" {claim.node_name}. Remove that annotation to have the node rotated"
-        )
-        return _postpone_attempt(rotation, Reason.OPTED_OUT, text, needs_successor=False)
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
         text = f"{_POSTPONED}. {wait.detail}"
@@ -304,6 +298,11 @@ def _is_opted_out(rotation: GovernedRotation) -> bool:
 
 def _explain_timeout(rotation: GovernedRotation) -> str:
     """Return the message for an attempt that has timed out."""
+    if _is_opted_out(rotation):
+        return (
+            f"The rotation was rolled back, because a user has set {names.DO_NOT_DISRUPT} on Node"
+            f" {rotation.claim.node_name}. Remove that annotation to have the node rotated"
+        )
     waited = f"within {format_go_duration(rotation.policy.ready_timeout)} (surge.readyTimeout)"
     later = "The old node keeps running, and noderotation will try again later"
     if _placeholder_never_created(rotation):
