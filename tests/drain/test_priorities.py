@@ -36,6 +36,7 @@ from tests.drain.things import (
     decided,
     walked,
 )
+from tests.support.sizes import sized
 
 MICRO: Final = timedelta(microseconds=1)
 
@@ -326,15 +327,19 @@ def test_only_a_beginning_writes_and_only_denials_have_a_message() -> None:
         assert not (verdict.warnings and verdict.answer is Answer.DENY)
 
 
+MUTATED = range(0, len(TABLE), sized(5, soak=1))
+"""The rows that are changed to show that the comparison above notices a fault."""
+
+
 @pytest.mark.slow_except(one_in=20)
-@pytest.mark.parametrize("at", range(len(TABLE)), ids=lambda at: f"{at}-{TABLE[at].reason}")
+@pytest.mark.parametrize("at", MUTATED, ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_a_table_without_a_row_gives_itself_away(at: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "TABLE", (*TABLE[:at], *TABLE[at + 1 :]))
     assert disagrees()
 
 
 @pytest.mark.slow_except(one_in=20)
-@pytest.mark.parametrize("at", range(len(TABLE)), ids=lambda at: f"{at}-{TABLE[at].reason}")
+@pytest.mark.parametrize("at", MUTATED, ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_a_row_that_never_matches_gives_itself_away(
     at: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -355,7 +360,7 @@ def swapped(at: int) -> tuple[Row, ...]:
 
 
 @pytest.mark.slow_except(one_in=20)
-@pytest.mark.parametrize("at", range(len(TABLE) - 1), ids=lambda at: f"{at}-{TABLE[at].reason}")
+@pytest.mark.parametrize("at", MUTATED[:-1], ids=lambda at: f"{at}-{TABLE[at].reason}")
 def test_two_rows_the_other_way_round_give_themselves_away(
     at: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
