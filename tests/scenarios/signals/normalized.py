@@ -102,6 +102,9 @@ def lines(log: Iterable[Object], changes: Sequence[Change], pool: str) -> list[s
         if (line["event"], line["level"]) == ("verification waits", "info"):
             # The moved Pod can be Ready before or after the old node is gone.
             continue
+        if str(line.get("detail")).startswith("The rotation starts in a moment"):
+            # Only a sync in the two seconds after a wait has ended lets other NodePools go first.
+            continue
         text = put(_line(line))
         if text in (level, made, *told[-1:]):
             continue
