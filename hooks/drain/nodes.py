@@ -20,7 +20,7 @@ The Event is needed because the Node object does not show why it is being draine
 """
 
 _DRAIN_TAINT_KEYS: Final = frozenset(
-    {CORDON.key, names.DISRUPTED_TAINT, names.REBOOTING_TAINT, "ToBeDeletedByClusterAutoscaler"}
+    {CORDON.key, names.DISRUPTED_TAINT, names.REBOOTING_TAINT, names.AUTOSCALER_DELETION_TAINT}
 )
 _INTERRUPTION_TAINT_KEYS: Final = frozenset(
     {"aws-node-termination-handler/spot-itn", "cloud.google.com/impending-node-termination"}

@@ -184,7 +184,7 @@ def _expects_another_target(
 def _is_in_load_balancers(node: Node) -> bool:
     # Load balancer controllers also deregister a Node that an autoscaler is about to remove.
     leaving = node.deleting or any(
-        taint.key in {names.DISRUPTED_TAINT, "ToBeDeletedByClusterAutoscaler"}
+        taint.key in {names.DISRUPTED_TAINT, names.AUTOSCALER_DELETION_TAINT}
         for taint in node.taints
     )
     return node.ready and not leaving and names.EXCLUDE_FROM_LOAD_BALANCERS not in node.labels
