@@ -17,6 +17,9 @@ from hooks.values import value_class
 
 MAX_BUDGETS: Final = 50
 """The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
+_DRIFTED: Final = "Drifted"
+DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": [_DRIFTED]}
+"""The disruption budget that stops Karpenter from replacing Drifted nodes."""
 _UNDERUTILIZED: Final = "Underutilized"
 _CRON_DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 _ANY: Final = frozenset({"*", "?"})

@@ -10,6 +10,7 @@ from itertools import islice
 
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
 from forecast.model.graceful_drain import DrainRules, Protection
+from forecast.nodepool_budgets import Disruption
 from hooks.drain.model import Deployment
 from hooks.lazy import lazy
 from hooks.rotation.checks.budgets import deployment_name
@@ -55,6 +56,8 @@ class Fleet:
     """When ``activeDeadlineSeconds`` stops a running Job or Pod, by namespace, kind and name."""
     scalers: tuple[Autoscaler, ...] | None = None
     """The HorizontalPodAutoscalers, or None if the input does not show whether the cluster has any."""
+    disruptions: Mapping[str, Disruption] = field(default_factory=dict)
+    """The ``spec.disruption`` of each NodePool. Karpenter's defaults apply to a NodePool without an entry."""
     pod_index: PodIndex = field(default_factory=lambda: PodIndex({}), compare=False, repr=False)
     """The index of ``pods``. Copies that keep ``pods`` share the index, and other copies get a new one."""
 

@@ -9,7 +9,7 @@ from typing import Literal
 
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
@@ -159,6 +159,20 @@ class Attempt:
     """Whether the NodePool is halted, and the rotation tries a changed revision on the failed node."""
 
 
+@value_class
+class DriftReplacement:
+    """Karpenter's own replacement of a Drifted node."""
+
+    # When Karpenter taints the node, and asks for a new node if one is needed.
+    start: datetime
+    # When the drain begins.
+    deleted: datetime
+    # When the node is gone, or None if the drain never ends.
+    end: datetime | None
+    has_capacity: bool = True
+    """Whether a new node is Ready before the drain begins, or no Pod needs one."""
+
+
 @dataclass(slots=True, eq=False)
 class SimulatedNode:
     """One existing or future node in a forecast, and what happens to the node during the simulation."""
@@ -189,6 +203,10 @@ class SimulatedNode:
     """The reason, if any, why an existing node will expire after the end of the forecast period."""
     node_name: str = ""
     """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
+    drift: DriftReplacement | None = None
+    """Set if Karpenter replaces the node for drift. The node is then not rotated, and does not expire."""
+    drift_blocker: Cause | None = None
+    """Why Karpenter does not replace the node, although it is Drifted."""
 
     @property
     def rotation(self) -> Attempt | None:
@@ -218,11 +236,28 @@ class SimulatedNode:
 
     @property
     def turn(self) -> datetime | None:
-        """The time at which the node's rotation starts or the node expires.
+        """The time at which the node's rotation or its replacement for drift starts, or the node expires.
 
-        None means that neither happens within the forecast period.
+        None means that none of these happens within the forecast period.
         """
-        rotation = self.rotation
-        if rotation is not None:
-            return rotation.start
+        replacement = self.rotation or self.drift
+        if replacement is not None:
+            return replacement.start
         return self.deadline if self.missed else None
+
+    @property
+    def deleted_at(self) -> datetime | None:
+        """When the node's drain begins, for whatever reason. None if the node stays."""
+        replacement = self.rotation or self.drift
+        return self.turn if replacement is None else replacement.deleted
+
+    def gone_at(self, drain_time: timedelta) -> datetime | None:
+        """Return when the node's drain ends, or None if the node stays or the drain never ends.
+
+        ``drain_time`` is how long the drain after an expiry takes if no Pod blocks it.
+        """
+        if replacement := self.rotation or self.drift:
+            return replacement.end
+        grace = duration_or_none(self.claim.termination_grace_period)
+        length = grace if self.load.held else drain_time
+        return None if self.turn is None or length is None else add_clamped(self.turn, length)

@@ -230,6 +230,7 @@ def _build_fleet(
         deployments=dict(drain.deployments),
         single_node_claims=dict(drain.single_node_claims),
         suspended=inputs.suspended,
+        disruptions={p.name: d for p, d in zip(inputs.pools, inputs.disruptions, strict=True)},
         run_limits={
             (namespace, kind, name): limit
             for kind in ("Job", "Pod")
