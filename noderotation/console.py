@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 import click
 
 from hooks.rotation.model.durations import format_timestamp
+from noderotation.wrapping import fit_lines, terminal_width
 
 
 class InputError(click.ClickException):
@@ -17,9 +18,14 @@ class InputError(click.ClickException):
     exit_code = 2
 
 
+def print_text(text: str, *, err: bool = False) -> None:
+    """Print text for a person to read, and wrap each line that is wider than the terminal."""
+    click.echo("\n".join(fit_lines(text.split("\n"), terminal_width())), err=err)
+
+
 def print_note(text: str) -> None:
     """Print a note for the user on standard error."""
-    click.echo(f"note: {text}", err=True)
+    print_text(f"note: {text}", err=True)
 
 
 def to_json(result: Mapping[str, object], indent: int | None = 2) -> str:
@@ -34,4 +40,7 @@ def plain_value(value: datetime | timedelta) -> str | int:
 
 def print_result(output: str, result: Mapping[str, object], text: str) -> None:
     """Print ``result`` as JSON if ``output`` is "json", and otherwise print the human-readable ``text``."""
-    click.echo(to_json(result) if output == "json" else text)
+    if output == "json":
+        click.echo(to_json(result))
+    else:
+        print_text(text)

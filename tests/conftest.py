@@ -7,6 +7,7 @@ test_layers.py insists on.
 from __future__ import annotations
 
 import gc
+import os
 import socket
 import sys
 import zlib
@@ -37,6 +38,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="run the fixtures alone, and write what they expect anew from the code, for review",
     )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    """Give the commands a wide terminal, so that tests find whole sentences and table rows."""
+    os.environ["COLUMNS"] = "1000"
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown() -> None:
+    """Keep pytest's own report from becoming that wide."""
+    os.environ.pop("COLUMNS", None)
 
 
 def _is_in_sample(case: str, *ids: str, one_in: int = 0) -> bool:

@@ -13,7 +13,7 @@ import click
 
 from hooks import names
 from hooks.cluster.dry_run import DryRunClient
-from noderotation.console import print_result
+from noderotation.console import print_result, print_text
 from noderotation.doctor.checks import run_checks
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Result, Status
@@ -98,7 +98,7 @@ def command(
         for result in run_checks(installation, nodepools, wait):
             results.append(result)
             if output == "text":
-                click.echo(_as_text(result))
+                print_text(_as_text(result))
     counts = Counter(result.outcome.status for result in results)
     verdict, status = "passed", 0
     if counts[Status.FAILED]:

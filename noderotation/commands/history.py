@@ -10,7 +10,7 @@ import click
 from forecast.history.node_ages import known_nodes
 from forecast.history.selection import Filters, node_names, select_history, workload_names
 from hooks.history.model import Outcome
-from noderotation.console import print_note, to_json
+from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.history_source import read_archive
@@ -85,4 +85,4 @@ def command(
         for note in (*incidents, *gaps, *history.notes):
             print_note(printable(note))
     else:
-        click.echo((node_text if node else history_text)(history, scope.screen()))
+        print_text((node_text if node else history_text)(history, scope.screen()))

@@ -13,7 +13,7 @@ import click
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
-from noderotation.console import to_json
+from noderotation.console import print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
@@ -82,7 +82,7 @@ def command(
     elif output == "json" and not is_narrowed:
         click.echo(to_json(plan_json(result)))
     elif output == "text" and result.has_policy and not is_narrowed:
-        click.echo(plan_text(result, complete=complete))
+        print_text(plan_text(result, complete=complete))
     else:
         # The full plan does not have to wait for these modules either.
         from forecast.selection import SelectionError, narrow, select  # noqa: PLC0415

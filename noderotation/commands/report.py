@@ -14,7 +14,7 @@ from forecast.history.age_report import AgeReport, build_age_report
 from forecast.history.archive import Archive
 from forecast.history.node_ages import Verdict
 from hooks.history.model import BlockedBy
-from noderotation.console import print_note, to_json
+from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import output_flag
 from noderotation.flags.values import SECOND, duration_flag
@@ -132,4 +132,4 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
         for note in (report.answer, *gaps, *report.notes):
             print_note(printable(note))
     else:
-        click.echo(report_text(report, scope.screen()))
+        print_text(report_text(report, scope.screen()))

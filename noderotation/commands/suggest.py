@@ -7,7 +7,7 @@ import click
 from forecast.suggest.needs import Request
 from forecast.suggest.suggestion import suggest
 from hooks.protocol.suggestions import closest_names
-from noderotation.console import to_json
+from noderotation.console import print_text, to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
@@ -72,6 +72,6 @@ def command(*, source: Source, request: Request, output: str) -> None:
         click.echo(to_json(suggestion_json(result)))
     else:
         click.echo(policies_yaml(result), nl=bool(result.drafts))
-        click.echo(summary_text(result), err=True)
+        print_text(summary_text(result), err=True)
     if result.is_bad:
         raise click.exceptions.Exit(1)

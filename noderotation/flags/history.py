@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
-import sys
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from datetime import datetime, timedelta, tzinfo
@@ -26,8 +24,6 @@ from noderotation.output.layout import Screen
 EPILOG: Final = (
     f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
 )
-_MIN_WIDTH: Final = 80
-_MAX_WIDTH: Final = 100
 _TIME_FORMS: Final = (
     "a duration before now such as 12h or 90d, a date, or a time such as 2026-11-29T22:00"
 )
@@ -62,9 +58,8 @@ class Scope:
         return archive.of_pools(self.pools) if self.pools else archive
 
     def screen(self) -> Screen:
-        """Return the space for text. Output that is not sent to a terminal gets the full width."""
-        columns = shutil.get_terminal_size().columns if sys.stdout.isatty() else _MAX_WIDTH
-        return Screen(min(max(columns, _MIN_WIDTH), _MAX_WIDTH), unlimited=self.everything)
+        """Return the space for text."""
+        return Screen(unlimited=self.everything)
 
 
 def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:

@@ -6,15 +6,18 @@ send control codes to the terminal.
 
 from __future__ import annotations
 
-import textwrap
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import field
 from typing import Final, NamedTuple, TypeAlias
 
 from forecast.wording import counted, short_node_name
 from hooks.values import value_class
+from noderotation.wrapping import terminal_width, wrap
 
 SCREEN_HEIGHT: Final = 23
 """The lines that an answer may take, which leaves one line of a small terminal for the prompt."""
+_MAX_WIDTH: Final = 100
+"""Longer lines of prose are hard to read, even in a wide terminal."""
 
 
 def printable(text: str) -> str:
@@ -27,17 +30,58 @@ def printable(text: str) -> str:
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
 
-def table_lines(header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    """Return the rows below their header as plain columns, or no lines if there are no rows."""
-    widths = [max(map(len, column)) for column in zip(header, *rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in (header, *rows) if rows]
+def table_lines(
+    header: Sequence[str], rows: Sequence[Sequence[str]], width: int | None = None
+) -> list[str]:
+    """Return the rows below their header as plain columns, or no lines if there are no rows.
+
+    No cell is cut. If the table is wider than ``width`` or the terminal, the header takes two lines. If that
+    is not enough, the widest cells move: those of the first column to a line above their row, and those of
+    other columns to an indented line below it.
+    """
+    if not rows:
+        return []
+    width = width or terminal_width()
+    kept, longest_name = list(range(len(header))), width
+    while True:
+        cells = [[row[n] if n or len(row[0]) <= longest_name else "" for n in kept] for row in rows]
+        sizes = [max(map(len, column)) for column in zip(*cells, strict=True)]
+        titles = [header[n] for n in kept]
+        lines = _aligned([titles, *cells])
+        if max(map(len, lines)) > width:
+            lines = _aligned([*zip(*map(_split_title, titles, sizes), strict=True), *cells])
+        if len(kept) == 1 or max(map(len, lines)) <= width:
+            break
+        if sizes[0] > max(width // 3, *sizes[1:]):
+            longest_name = sizes[0] - 1
+        else:
+            del kept[max(range(1, len(kept)), key=lambda n: (sizes[n], n))]
+    moved = {n: title and f"{title.lower()}: " for n, title in enumerate(header) if n not in kept}
+    result = list(filter(None, lines[: -len(rows)]))
+    for line, row in zip(lines[-len(rows) :], rows, strict=True):
+        rest = "; ".join(label + row[n] for n, label in moved.items() if row[n] not in {"", "-"})
+        result += wrap(row[0], width) if len(row[0]) > longest_name else ()
+        result += [line, *wrap(rest, width, "  ", "  ")]
+    return result
+
+
+def _aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+
+
+def _split_title(title: str, size: int) -> tuple[str, str]:
+    """Return the two header lines that take the least space above cells that are ``size`` wide."""
+    words = title.split()
+    splits = ((" ".join(words[:n]), " ".join(words[n:])) for n in range(len(words) + 1))
+    return min(splits, key=lambda halves: max(size, *map(len, halves)))
 
 
 @value_class
 class Screen:
     """The space for a command's output. With ``unlimited``, nothing is cut."""
 
-    width: int = 100
+    width: int = field(default_factory=lambda: min(terminal_width(), _MAX_WIDTH))
     unlimited: bool = False
 
     def room_after(self, *blocks: Sequence[str]) -> int | None:
@@ -59,22 +103,17 @@ class Screen:
         rest: str | None = None,
         *,
         most: int | None = None,
-        split_words: bool = True,
     ) -> list[str]:
         """Return the text as at most ``most`` lines.
 
         The first line starts with ``first``. The others start with ``rest``, or are aligned with the first.
         """
-        return textwrap.wrap(
-            printable(text),
-            self.width,
-            initial_indent=first,
-            subsequent_indent=" " * len(first) if rest is None else rest,
-            break_on_hyphens=False,
-            break_long_words=split_words,
-            max_lines=None if self.unlimited else most,
-            placeholder=" ...",
-        )
+        rest = " " * len(first) if rest is None else rest
+        lines = wrap(printable(text), self.width, first, rest)
+        if self.unlimited or most is None or len(lines) <= most:
+            return lines
+        last = f"{lines[most - 1]} "[: self.width - len("...")].rpartition(" ")[0]
+        return [*lines[: most - 1], f"{last} ..."]
 
     def notes(self, notes: Iterable[str], rest: str = "", most: int | None = None) -> list[str]:
         """Return the lines of the notes at the end of a command's output."""
@@ -107,13 +146,13 @@ class Screen:
         cells = [[printable(cell) or "-" for cell in row] for row in rows]
         lines: list[str] = []
         for table in Table("", header, cells, spare=spare).ever_narrower():
-            lines = [indent + line for line in table_lines(table.header, table.rows)]
+            lines = [indent + line for line in _aligned([table.header, *table.rows]) if cells]
             if self.fits(lines):
                 break
         return lines
 
 
-SCREEN: Final = Screen()
+SCREEN: Final = Screen(_MAX_WIDTH)
 """The screen of output whose width does not depend on the terminal."""
 
 
@@ -150,34 +189,43 @@ Block: TypeAlias = str | Table | Items
 """A string is a paragraph that is always shown."""
 
 
-def narrow_table_lines(table: Table) -> list[str]:
+def narrow_table_lines(table: Table, screen: Screen) -> list[str]:
     """Return the lines of a table. If it is too wide, the Nodes are shown without their DNS domain."""
     rows = [list(map(printable, row)) for row in table.rows]
-    lines = table_lines(table.header, rows)
-    if "NODE" not in table.header or SCREEN.fits(lines):
-        return lines
-    column = table.header.index("NODE")
-    for row in rows:
-        row[column] = short_node_name(row[column])
-    return table_lines(table.header, rows)
+    is_too_wide = not (screen.unlimited or screen.fits(_aligned([table.header, *rows])))
+    if "NODE" in table.header and is_too_wide:
+        column = table.header.index("NODE")
+        for row in rows:
+            row[column] = short_node_name(row[column])
+    return table_lines(table.header, rows, screen.width)
 
 
-def screen_lines(blocks: Sequence[Block]) -> list[str]:
+def screen_lines(blocks: Sequence[Block], screen: Screen | None = None) -> list[str]:
     """Return the blocks as lines for a terminal, with an empty line around each table."""
+    screen = screen or Screen()
     lines: list[str] = []
     for block in blocks:
         if isinstance(block, str):
-            lines += SCREEN.wrap(block, split_words=False)
+            lines += screen.wrap(block)
         elif isinstance(block, Items):
             for row in block.rows:
-                lines += SCREEN.wrap(row, rest="  ", split_words=False)
+                lines += screen.wrap(row, rest="  ")
         elif block.rows:
-            lines += [*([""] if lines and lines[-1] else []), *narrow_table_lines(block), ""]
+            lines += [
+                *([""] if lines and lines[-1] else []),
+                *narrow_table_lines(block, screen),
+                "",
+            ]
     return lines if not lines or lines[-1] else lines[:-1]
 
 
-def fit_to_screen(blocks: Sequence[Block]) -> list[Block]:
+def fit_to_screen(blocks: Sequence[Block], screen: Screen | None = None) -> list[Block]:
     """Return the blocks with as many rows as fit on one screen, and a last line about the other rows."""
+    screen = screen or Screen()
+
+    def fits(cut: Sequence[Block]) -> bool:
+        return screen.height(screen_lines(cut, screen)) <= SCREEN_HEIGHT
+
     lists = {n: block for n, block in enumerate(blocks) if not isinstance(block, str)}
     shown = dict.fromkeys(lists, 0)
     turns = sorted(
@@ -186,13 +234,13 @@ def fit_to_screen(blocks: Sequence[Block]) -> list[Block]:
         for row in range(min(len(block.rows), SCREEN_HEIGHT))
     )
     if len(turns) <= SCREEN_HEIGHT:
-        whole = _cut(blocks, {n: len(block.rows) for n, block in lists.items()})
-        if _height(whole) <= SCREEN_HEIGHT:
+        whole = _cut(screen, blocks, {n: len(block.rows) for n, block in lists.items()})
+        if fits(whole):
             return whole
     for *_, n, row in turns:
-        if shown[n] == row and _height(_cut(blocks, shown | {n: row + 1})) <= SCREEN_HEIGHT:
+        if shown[n] == row and fits(_cut(screen, blocks, shown | {n: row + 1})):
             shown[n] = row + 1
-    return _cut(blocks, shown)
+    return _cut(screen, blocks, shown)
 
 
 def _round(block: Table | Items, row: int) -> int:
@@ -202,11 +250,7 @@ def _round(block: Table | Items, row: int) -> int:
     return max(row + 1 - block.wanted, 0)
 
 
-def _height(blocks: Sequence[Block]) -> int:
-    return SCREEN.height(screen_lines(blocks))
-
-
-def _cut(blocks: Sequence[Block], shown: dict[int, int]) -> list[Block]:
+def _cut(screen: Screen, blocks: Sequence[Block], shown: dict[int, int]) -> list[Block]:
     kept: list[Block] = []
     omitted: dict[str, int] = {}
     columns = 0
@@ -216,8 +260,7 @@ def _cut(blocks: Sequence[Block], shown: dict[int, int]) -> list[Block]:
             continue
         if isinstance(block, Table):
             whole = block._replace(rows=block.rows[: shown[n]])
-            fitting = (t for t in whole.ever_narrower() if SCREEN.fits(narrow_table_lines(t)))
-            table = next(fitting, whole)
+            table = min(whole.ever_narrower(), key=lambda t: len(narrow_table_lines(t, screen)))
             columns += len(block.header) - len(table.header)
             kept.append(table)
         else:

@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from noderotation.output.layout import Block, Items, narrow_table_lines, printable
+from noderotation.output.layout import SCREEN, Block, Items, narrow_table_lines, printable
 
 _ACTIVE: Final = re.compile(r"[`<>@&\[\]]|(?<=:)/")
 _TOKEN: Final = re.compile(r"`(?P<code>[^` ][^`]*)`(?P<end>[.,;:]?)(?!\S)|\S+")
@@ -29,7 +29,8 @@ def markdown_text(blocks: Sequence[Block]) -> str:
             parts.append("\n".join(f"- {_inline(row)}" for row in block.rows))
         elif block.rows:
             rows = [list(map(_inert, row)) for row in block.rows]
-            parts.append("\n".join(("```", *narrow_table_lines(block._replace(rows=rows)), "```")))
+            lines = narrow_table_lines(block._replace(rows=rows), SCREEN)
+            parts.append("\n".join(("```", *lines, "```")))
     return "\n\n".join(filter(None, parts))
 
 

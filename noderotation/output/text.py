@@ -24,11 +24,12 @@ from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_lines
 from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.pod_risks import risk_blocks
+from noderotation.wrapping import fit_lines, terminal_width
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport
 
-_STATUS_SCREEN: Final = Screen(80)
+_STATUS_WIDTH: Final = 80
 _UNKNOWN: Final = "unknown"
 _STATUS_LEGEND: Final = (
     "NEXT is the time until the NodePool's wait ends, such as for the next window.",
@@ -37,7 +38,6 @@ _STATUS_LEGEND: Final = (
 )
 _MAX_SIMILAR_ROWS: Final = 8
 _MAX_LISTED: Final = 10
-_MIN_NAME_WIDTH: Final = 8
 _MAX_SKIPPED_AMONG_POOLS: Final = 2
 """How many skipped nodes of each NodePool ``status`` lists if it shows several NodePools."""
 _LONG_PLAN: Final = 50
@@ -195,13 +195,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
         )
         for status in pools
     ]
-    other_columns_width = max(
-        map(len, table_lines(header[1:], [row[1:] for row in rows])), default=0
-    )
-    name_width = max(_STATUS_SCREEN.width - other_columns_width - 2, _MIN_NAME_WIDTH)
-    lines = table_lines(
-        header, [(_shorten_name(row[0], name_width), *row[1:]) for row in rows]
-    ) or ["There are no NodePools."]
+    lines = table_lines(header, rows) or ["There are no NodePools."]
     lines = [*_halt_lines(pools), *lines]
     for status in pools:
         details = list(_details(status, now, is_only_pool=len(pools) == 1))
@@ -209,7 +203,8 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
             lines += ["", *_wrap_text(f'NodePool "{status.pool}":', "")]
             lines += [line for text in details for line in _wrap_text(text, "  ")]
     lines += ["", *_STATUS_LEGEND] if pools else []
-    return "\n".join(lines + _STATUS_SCREEN.notes(map(str, notes), "  "))
+    lines += [line for note in notes for line in _wrap_text(f"note: {note}", "")]
+    return "\n".join(fit_lines(lines, terminal_width()))
 
 
 def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
@@ -283,14 +278,5 @@ def _format_done_time(at: datetime | None, now: datetime) -> str:
     return local(at, UTC, "%a %H:%M" if near else "%b %d %H:%M")
 
 
-def _shorten_name(name: str, max_length: int) -> str:
-    """Shorten a NodePool name to fit in ``max_length`` characters by replacing its middle with dots.
-
-    Both ends are kept, because NodePool names can differ at either end.
-    """
-    half = max_length // 2 - 1
-    return name if len(name) <= max_length else f"{name[:half]}..{name[-half:]}"
-
-
 def _wrap_text(text: str, indent: str) -> list[str]:
-    return _STATUS_SCREEN.wrap(text, indent, indent + "  ")
+    return Screen(min(terminal_width(), _STATUS_WIDTH)).wrap(text, indent, indent + "  ")

@@ -13,7 +13,6 @@ from click.testing import CliRunner
 
 from hooks.history.model import BlockedBy, Interval, Successor
 from noderotation.commands.main import group
-from noderotation.flags import history as history_flags
 from noderotation.output.history.spreadsheet import to_csv
 from tests.forecast.dumps import Object, dump, run
 from tests.forecast.histories import ago, busy_night, healthy, inventory, record
@@ -63,7 +62,7 @@ def test_the_summary_comes_first_and_what_went_wrong_before_the_rest() -> None:
 def test_a_busy_night_fits_on_one_screen(
     words: str, width: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(history_flags, "_MAX_WIDTH", width)
+    monkeypatch.setenv("COLUMNS", str(width))
     lines = run(words, *busy_night(), {**record("api-bad"), "spec": {}}).stdout.splitlines()
     assert len(lines) < 24
     assert max(map(len, lines)) <= width

@@ -90,13 +90,14 @@ def test_a_start_that_no_pass_has_made_yet_is_told_as_such() -> None:
     assert "A rotation is about to start." in told
 
 
-def test_a_pool_is_one_line_of_80_columns() -> None:
+def test_a_long_name_gets_its_own_line_of_80_columns(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
     name = "long-" * 12 + "end"
     lines = run(
         "status", policy(), pool(), pool(name), node("a", "1h", of=name)
     ).stdout.splitlines()
     assert max(map(len, lines)) <= 80
-    assert "end  Idle" in lines[2]
+    assert (lines[2], lines[3].split()[0]) == (name, "Idle")
 
 
 def test_a_pool_that_is_not_there() -> None:

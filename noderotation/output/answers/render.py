@@ -7,7 +7,7 @@ from forecast.selection import Selection
 from noderotation.console import to_json
 from noderotation.output.answers import node, overview, window, workload
 from noderotation.output.json_output import plan_json
-from noderotation.output.layout import Block, fit_to_screen, screen_lines
+from noderotation.output.layout import SCREEN, Block, Screen, fit_to_screen, screen_lines
 from noderotation.output.markdown import markdown_text
 
 
@@ -22,8 +22,11 @@ def render_answer(
     if output == "json":
         fields = {"answer": blocks[0], "selection": _selection_fields(report, selection)}
         return to_json(fields | plan_json(report))
-    blocks = blocks if complete else fit_to_screen(blocks)
-    return markdown_text(blocks) if output == "markdown" else "\n".join(screen_lines(blocks))
+    screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
+    blocks = blocks if complete else fit_to_screen(blocks, screen)
+    return (
+        markdown_text(blocks) if output == "markdown" else "\n".join(screen_lines(blocks, screen))
+    )
 
 
 def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bool) -> list[Block]:
