@@ -8,16 +8,19 @@ the report.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
 from forecast.inputs import Inputs, Note
+from forecast.model.drift_outlook import DriftOutlook, drift_outlook_of
+from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import matches
@@ -73,6 +76,7 @@ class Report:
     rows: list[Row] = field(default_factory=list)
     figures: list[PoolSchedule] = field(default_factory=list)
     notes: list[Note] = field(default_factory=list)
+    drift: list[DriftOutlook] = field(default_factory=list)
 
     @property
     def is_fatal(self) -> bool:
@@ -85,21 +89,31 @@ class Report:
         return not self.rows and not self.notes
 
 
-def build_check_report(inputs: Inputs, now: datetime) -> Report:
-    """Check all RotationPolicies, NodePools and NodeClaims in name order, and return the report."""
+def build_check_report(
+    inputs: Inputs, now: datetime, lives: Mapping[str, Iterable[SimulatedNode]] | None = None
+) -> Report:
+    """Check all RotationPolicies, NodePools and NodeClaims in name order, and return the report.
+
+    ``lives`` has the nodes of each NodePool in a forecast, which add detail to the findings about drift.
+    """
     result = Report(notes=list(inputs.notes))
     for policy in inputs.policies:
         if isinstance(policy, InvalidPolicy):
             result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
     result.rows += [Row(finding, name) for name, finding in inputs.policy_warnings]
     used_policies: set[str] = set()
-    for pool in inputs.pools:
+    for pool, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
         governance = resolve_governance(inputs.policies, pool.labels)
         used_policies.update(governance.names)
         governing = None if governance.policy is None else governance.policy.name
         result.rows += [
             Row(finding, governing, pool.name) for finding in inputs.manifest_findings_of(pool.name)
         ]
+        claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
+        obs = Observation(now, pool, inputs.policies, claims)
+        drift = drift_outlook_of(obs, disruption, (lives or {}).get(pool.name, ()))
+        result.drift.append(drift)
+        result.rows += [Row(finding, governing, pool.name) for finding in drift.findings()]
         if governance.policy is None:
             _report_ungoverned_pool(
                 result,
@@ -108,7 +122,6 @@ def build_check_report(inputs: Inputs, now: datetime) -> Report:
                 invalid_selector=any(p.selector is None for p in inputs.policies),
             )
         else:
-            claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
             blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
             result.notes += [
                 Note(

@@ -1,17 +1,19 @@
-"""Converts between the disruption budgets in a NodePool's ``spec.disruption`` and weekly pauses.
+"""Read the disruption budgets in a NodePool's ``spec.disruption``, as limits on drift and as weekly pauses.
 
-A manifest in a file has not been validated, so a value that cannot be parsed raises no error. A budget with
-such a value counts as pausing nothing.
+The API server accepts many schedules that Karpenter cannot parse, and a manifest in a file has not been
+validated at all. An invalid budget therefore raises no error here.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from datetime import timedelta
-from types import MappingProxyType
-from typing import Final
+import re
+import sys
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
 
-from hooks.rotation.model.durations import parse_karpenter_duration
+from forecast.cron import DAYS, Cron, parse_cron
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, parse_karpenter_duration
 from hooks.rotation.policy.consolidation import ALWAYS, Pause
 from hooks.values import value_class
 
@@ -21,16 +23,8 @@ _DRIFTED: Final = "Drifted"
 DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": [_DRIFTED]}
 """The disruption budget that stops Karpenter from replacing Drifted nodes."""
 _UNDERUTILIZED: Final = "Underutilized"
-_CRON_DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
-_ANY: Final = frozenset({"*", "?"})
-_SHORTHANDS: Final = MappingProxyType(
-    {
-        "@weekly": "0 0 * * 0",
-        "@daily": "0 0 * * *",
-        "@midnight": "0 0 * * *",
-        "@hourly": "0 * * * *",
-    }
-)
+_LONGEST_PAUSE: Final = timedelta(days=100)
+_DEFAULT_NODES: Final = "10%"
 
 
 @value_class
@@ -50,20 +44,81 @@ def parse_disruption(nodepool: object) -> Disruption:
     return Disruption(
         consolidates=_member(settings, "consolidationPolicy") != "WhenEmpty"
         and _member(settings, "consolidateAfter") != "Never",
-        budgets=tuple(budgets) if isinstance(budgets, list) else ({"nodes": "10%"},),
+        budgets=tuple(budgets) if isinstance(budgets, list) else ({"nodes": _DEFAULT_NODES},),
     )
+
+
+class _Budget(NamedTuple):
+    """A valid disruption budget. Without a schedule, it is always active."""
+
+    amount: int
+    is_percentage: bool
+    schedule: Cron | None = None
+    duration: timedelta = ZERO
+
+    def active_until(self, now: datetime) -> datetime | None:
+        """Return until when, at least, the budget is active, or None if it is not active at ``now``."""
+        if self.schedule is None:
+            return NEVER
+        start = self.schedule.last_start(add_clamped(now, -self.duration), now)
+        return None if start is None else add_clamped(start, self.duration)
+
+
+class DriftBudgets(NamedTuple):
+    """The disruption budgets that limit the replacement of a NodePool's Drifted nodes."""
+
+    budgets: tuple[_Budget, ...]
+    # What is wrong with the first invalid budget, and what to write. Karpenter then disrupts no node.
+    problem: str = ""
+
+    def allowance(self, nodes: int, now: datetime) -> tuple[int, datetime]:
+        """Return how many of so many nodes may be disrupted at once, and when a schedule can raise that."""
+        limits = (
+            (-(-nodes * each.amount // 100) if each.is_percentage else each.amount, until)
+            for each in self.budgets
+            if (until := each.active_until(now))
+        )
+        return min(limits, key=lambda e: (e[0], now - e[1]), default=(sys.maxsize, NEVER))
+
+    def pause_end(self, now: datetime) -> datetime:
+        """Return the first time from ``now`` on at which no budget is zero, or NEVER if none is in sight."""
+        at = now
+        while at - now <= _LONGEST_PAUSE:
+            allowed, until = self.allowance(1, at)
+            if allowed or until == NEVER:
+                return at if allowed else NEVER
+            at = until
+        return NEVER
+
+    @property
+    def has_pauses(self) -> bool:
+        """Whether a schedule stops the replacements at certain times."""
+        return any(each.schedule and not each.amount for each in self.budgets)
+
+
+def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
+    """Return the budgets that apply to drift. None stands for Karpenter's defaults."""
+    budgets = []
+    for number, written in enumerate((disruption or parse_disruption(None)).budgets):
+        budget = _parse_budget(written)
+        if isinstance(budget, str):
+            problem = f"spec.disruption.budgets[{number}] {budget}"
+            return DriftBudgets((_Budget(0, is_percentage=False),), problem)
+        if _applies(written, _DRIFTED):
+            budgets.append(budget)
+    return DriftBudgets(tuple(budgets))
 
 
 def pauses_of(budgets: Iterable[object]) -> Iterator[Pause]:
     """Yield a pause for each budget that stops the consolidation of underutilized nodes in every week."""
-    for budget in budgets:
-        reasons = _member(budget, "reasons")
-        # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
-        applies = reasons is None or (isinstance(reasons, list) and _UNDERUTILIZED in reasons)
-        if applies and str(_member(budget, "nodes")) in {"0", "0%"}:
-            pause = _parse_pause(_member(budget, "schedule"), _member(budget, "duration"))
-            if pause is not None:
-                yield pause
+    for budget in (_parse_budget(each) for each in budgets if _applies(each, _UNDERUTILIZED)):
+        if isinstance(budget, str) or budget.amount:
+            continue
+        if (cron := budget.schedule) is None:
+            yield ALWAYS
+        elif cron.is_weekly:
+            days = tuple((day - 1) % len(DAYS) for day in cron.weekdays or range(len(DAYS)))
+            yield Pause(cron.minutes, cron.hours, days, budget.duration)
 
 
 def budget_for(pause: Pause) -> dict[str, object]:
@@ -71,8 +126,8 @@ def budget_for(pause: Pause) -> dict[str, object]:
     budget: dict[str, object] = {"nodes": "0", "reasons": [_UNDERUTILIZED]}
     if pause == ALWAYS:
         return budget
-    names = [_CRON_DAYS[(day + 1) % len(_CRON_DAYS)] for day in pause.days]
-    days = "*" if len(names) == len(_CRON_DAYS) else ",".join(names)
+    names = [DAYS[(day + 1) % len(DAYS)] for day in pause.days]
+    days = "*" if len(names) == len(DAYS) else ",".join(names)
     times = " ".join(",".join(map(str, values)) for values in (pause.minutes, pause.hours))
     # Karpenter's CRD accepts only hours and minutes here.
     hours, minutes = divmod(pause.duration // timedelta(minutes=1), 60)
@@ -84,32 +139,29 @@ def _member(value: object, name: str) -> object:
     return value.get(name) if isinstance(value, dict) else None
 
 
-def _parse_pause(schedule: object, duration: object) -> Pause | None:
-    """Return when a budget is active, or None if that is invalid or differs from week to week."""
+def _applies(budget: object, reason: str) -> bool:
+    # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
+    reasons = _member(budget, "reasons")
+    return reasons is None or (isinstance(reasons, list) and reason in reasons)
+
+
+def _parse_budget(budget: object) -> _Budget | str:
+    """Return the budget, or else what is wrong with it, in words that follow the budget's name."""
+    nodes, schedule, duration = (_member(budget, key) for key in ("nodes", "schedule", "duration"))
+    size = re.fullmatch(r"([0-9]{1,18})(%?)", _DEFAULT_NODES if nodes is None else str(nodes))
+    if size is None:
+        return f'has nodes: "{nodes}". Write a number or a percentage, such as "2" or "10%".'
+    always = _Budget(int(size[1]), bool(size[2]))
     if schedule is None and duration is None:
-        return ALWAYS
+        return always
+    if schedule is None or duration is None:
+        return "has only one of schedule and duration. Set both, or neither."
     length = parse_karpenter_duration(str(duration))
-    if not isinstance(schedule, str) or not isinstance(length, timedelta):
-        return None
+    if not isinstance(length, timedelta):
+        return f'has the duration "{duration}". Write hours and minutes, such as "8h30m".'
     try:
-        minutes, hours, dates, months, days = _SHORTHANDS.get(schedule, schedule).lower().split()
-        weekdays = tuple((day - 1) % len(_CRON_DAYS) for day in _parse_field(days, 6, _CRON_DAYS))
-        pause = Pause(_parse_field(minutes, 59), _parse_field(hours, 23), weekdays, length)
-    except ValueError:
-        return None
-    return pause if {dates, months} <= _ANY else None
-
-
-def _parse_field(field: str, highest: int, names: Sequence[str] = ()) -> tuple[int, ...]:
-    """Return the values of a cron field such as "1,4-8/2". Raise ValueError if the field is invalid."""
-    values: set[int] = set()
-    for part in field.split(","):
-        span, has_step, step = part.partition("/")
-        ends = ["0", str(highest)] if span in _ANY else span.split("-", 1)
-        first, *rest = (names.index(end) if end in names else int(end) for end in ends)
-        last = rest[0] if rest else (highest if has_step else first)
-        stride = int(step) if has_step else 1
-        if not first <= last <= highest or stride < 1:
-            raise ValueError(f"{part} is out of range")
-        values.update(range(first, last + 1, stride))
-    return tuple(sorted(values))
+        cron = parse_cron(str(schedule))
+    except ValueError as error:
+        return f'has the invalid schedule "{schedule}". {error}'
+    # Karpenter takes a schedule that has no next time for active.
+    return always if cron.is_impossible else always._replace(schedule=cron, duration=length)

@@ -10,6 +10,7 @@ from forecast import check_report
 from forecast.inputs import Note
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
+from forecast.model.drift_outlook import DriftOutlook
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
@@ -65,6 +66,7 @@ class Report:
     comparison: Comparison
     risks: Sequence[PodRisk]
     """The Pods that a drain harms, in all NodePools."""
+    drift: Sequence[DriftOutlook]
 
     @property
     def has_policy(self) -> bool:
@@ -96,10 +98,10 @@ def build_report(
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if the forecast has too many rotations and
     expiries to simulate.
     """
-    forecast, check_result = (
-        build_plan(cluster.fleet, now, assumed, progress),
-        check_report.build_check_report(cluster.inputs, now),
-    )
+    forecast = build_plan(cluster.fleet, now, assumed, progress)
+    alone = build_alone(cluster.fleet, now, assumed)
+    lives = {each.pool.name: each.lives for each in (*alone.pools, *forecast.pools)}
+    check_result = check_report.build_check_report(cluster.inputs, now, lives)
     overloaded_pools = {
         node.claim.pool
         for node in forecast.lives
@@ -122,7 +124,6 @@ def build_report(
     planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
     claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
     omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
-    alone = build_alone(cluster.fleet, now, assumed)
     comparison = compare(cluster.fleet, forecast, alone)
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
     notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
@@ -151,7 +152,9 @@ def build_report(
         )
         notes.append(Note(text))
     risks = find_pod_risks(cluster.fleet, forecast, comparison)
-    return Report(cluster.fleet, forecast, findings, notes, alone, comparison, risks)
+    return Report(
+        cluster.fleet, forecast, findings, notes, alone, comparison, risks, check_result.drift
+    )
 
 
 def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:

@@ -187,6 +187,7 @@ def narrow(report: Report, selection: Selection) -> Report:
         report,
         plan=plan,
         alone=alone,
+        drift=[each for each in report.drift if each.pool.name in pools],
         comparison=report.comparison.narrowed(pools, keeps, workload),
         notes=[
             note

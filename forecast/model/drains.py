@@ -1,4 +1,4 @@
-"""Describe how each node of a plan is drained, in the same terms for a rotation and for an expiry."""
+"""Describe how each node of a plan is drained, in the same terms for a rotation, drift and an expiry."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from typing import NamedTuple
 from forecast.model.attempts import TICK
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.policy.schedule import duration_or_none
 
@@ -30,7 +29,7 @@ class Drain(NamedTuple):
     @property
     def has_new_node_first(self) -> bool:
         """Whether the new node is Ready before the drain begins."""
-        return self.life.rotation is not None and self.life.rotation.mode is Mode.SURGE
+        return self.life.has_new_node_first
 
     @property
     def awaits_jobs(self) -> bool:
@@ -40,22 +39,23 @@ class Drain(NamedTuple):
 
 
 def drains_of(lives: Iterable[SimulatedNode], plan: Plan, policy: Policy | None) -> Iterator[Drain]:
-    """Yield the drain of each node that is rotated or expires within the plan.
+    """Yield the drain of each node that ends within the plan.
 
     The estimates of ``policy`` determine how long a new node and a drain take.
     """
     policy = policy or DEFAULT_POLICY
     provisioning = plan.assumed.surge_time(policy)
     for life in lives:
-        rotation, grace = life.rotation, life.claim.termination_grace_period
-        begin = life.turn if rotation is None else rotation.deleted
+        begin, grace = life.deleted_at, life.claim.termination_grace_period
         # A drain that is already in progress is not part of the forecast.
         if begin is None or life.claim.deleting or (life.turn or begin) >= plan.until:
             continue
         start = max(begin, plan.now)
-        is_surge = rotation is not None and rotation.mode is Mode.SURGE
         end = start + max(plan.assumed.drain_time(policy, grace), TICK)
-        capacity_at = start if is_surge else start + provisioning
+        if life.drift and life.drift.end:
+            # An empty node is gone sooner.
+            end = min(end, life.drift.end)
+        capacity_at = start if life.has_new_node_first else start + provisioning
         yield Drain(life, start, end, capacity_at, duration_or_none(grace))
 
 

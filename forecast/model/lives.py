@@ -84,18 +84,35 @@ class NodeLives:
     def _expire(self, node: SimulatedNode) -> None:
         """Simulate Karpenter expiring and replacing a node that has reached its ``expireAfter`` age."""
         model = self._model
-        # Do nothing if a rotation has already deleted the node or is predicted to delete it.
-        if node.rotation is not None:
+        # Do nothing if a rotation or Karpenter's drift has deleted the node or is predicted to delete it.
+        if node.rotation or node.drift:
             return
         model.events.count_towards_limit()
-        node.missed, node.cause = True, self._why_late(node)
+        node.missed, node.cause, now = True, self._why_late(node), model.now
+        model.karpenter.record_end(node)
+        model.hazards.record_expiry(node, now, now + model.attempts.surge_time)
+        self.replace_node(node, now)
+
+    def replace_node(self, node: SimulatedNode, created: datetime | None) -> None:
+        """Remove a node that Karpenter has begun to replace, and add its new node if one is ``created``."""
+        model = self._model
         model.queue.leave(node)
         model.state.update(node)
-        self.add_successor(node)
-        now = model.now
-        model.canaries.record_new_node(node, now + model.attempts.surge_time)
-        model.hazards.record_expiry(node, now, now + model.attempts.surge_time)
-        model.schedule_sync(now)
+        if created is not None:
+            model.events.schedule_at(created, partial(self.add_successor, node))
+            model.canaries.record_new_node(node, created + model.attempts.surge_time)
+        model.schedule_sync(model.now)
+
+    def protected_until(self, node: SimulatedNode) -> datetime | None:
+        """Return until when a rotation or a closing keeps ``do-not-disrupt`` on the Node, or else None."""
+        model = self._model
+        real = model.cluster.node(node.claim.node_name)
+        for each in model.state.in_progress:
+            if each is node or (real and real.surge_for == each.claim.name):
+                return each.attempts[-1].end or NEVER
+        if real and real.closed and real.do_not_disrupt_owned:
+            return model.hazards.next_change(node, model.now)
+        return None
 
     def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before Karpenter expired it."""

@@ -12,11 +12,12 @@ from __future__ import annotations
 from bisect import insort
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import groupby
-from typing import Final, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from forecast.model.drains import Drain
+from forecast.model.evictions import POD_START
 from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import protection_period
 from forecast.model.replicas import Replica
@@ -24,9 +25,6 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.records import Workload
-
-POD_START: Final = timedelta(minutes=1)
-"""How long a new Pod is assumed to take to become Ready once it has a node."""
 
 
 class PodMove(NamedTuple):

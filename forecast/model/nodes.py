@@ -16,6 +16,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
 from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
+from hooks import names
 from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
@@ -119,6 +120,17 @@ def existing_nodes_of(
             node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
         nodes.append(node)
     return tuple(nodes)
+
+
+def is_starting(claim: Claim, now: datetime) -> bool:
+    """Return whether a NodeClaim that is not Ready is so young that it is expected to become Ready."""
+    return now - claim.created <= _REGISTRATION_TIMEOUT
+
+
+def is_disrupted(fleet: Fleet, claim: Claim) -> bool:
+    """Return whether Karpenter has already begun to remove the node."""
+    node = fleet.node(claim.node_name)
+    return claim.deleting or bool(node and any(t.key == names.DISRUPTED_TAINT for t in node.taints))
 
 
 def _lasting_blocker(candidate: Candidate) -> StartBlocker | None:
@@ -232,9 +244,7 @@ def _skip_cause(
         if isinstance(value, Malformed):
             detail = f"The NodeClaim's annotation noderotation.io/{key} is {value.text[:64]!r}."
             return Cause(Reason.MALFORMED_STATE, detail)
-    if (
-        not claim.ready or skip in _NOT_RUNNING
-    ) and obs.now - claim.created > _REGISTRATION_TIMEOUT:
+    if (not claim.ready or skip in _NOT_RUNNING) and not is_starting(claim, obs.now):
         return Cause(causes.NOT_READY)
     # A Job blocks the drain only until it finishes.
     awaits_job = skip is SkipReason.ENDLESS_DRAIN and load.jobs_end is not None

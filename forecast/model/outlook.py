@@ -64,7 +64,9 @@ def outlook_of(
     if governed is None:
         return Outlook(_first_after(now, timers.phase_limits))
     rotating = {each.anchor for each in lane.pool.lanes}
-    waiting = [node for node in left if node.claim.name not in rotating and not node.skip_cause]
+    waiting = [
+        node for node in left if not (node.claim.name in rotating or node.skip_cause or node.drift)
+    ]
     attempts = (node.attempts[0] for node in waiting if node.attempts)
     first = min(attempts, key=lambda attempt: attempt.start, default=None)
     start = None if first is None else first.start
@@ -126,7 +128,8 @@ def _first_after(now: datetime, times: Iterable[datetime | None]) -> datetime | 
 
 
 def _last_end(left: Sequence[SimulatedNode]) -> datetime | None:
-    ends = [node.rotation.end if node.rotation else None for node in left if not node.missed]
+    replacements = (node.rotation or node.drift for node in left if not node.missed)
+    ends = [each.end if each else None for each in replacements]
     # The end of a Job is only a guess.
     is_known = all(ends) and not any(node.load.awaits_jobs for node in left if not node.missed)
     return max(filter(None, ends), default=None) if is_known else None

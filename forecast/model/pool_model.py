@@ -11,6 +11,7 @@ from forecast.model.attempts import AttemptPredictor
 from forecast.model.closing import ClosingPredictor
 from forecast.model.cluster import SimulatedCluster, SimulatedPool, without_rotations
 from forecast.model.delays import Delays
+from forecast.model.drift import KarpenterDrift
 from forecast.model.event_queue import EventQueue
 from forecast.model.hazards import HazardPredictor
 from forecast.model.queue import RotationQueue
@@ -32,6 +33,7 @@ class World(NamedTuple):
 
     events: EventQueue
     cluster: SimulatedCluster
+    karpenter: KarpenterDrift
     pools: list[PoolModel]
 
 
@@ -48,7 +50,7 @@ class PoolModel:
         sync: Callable[[], None],
     ) -> None:
         self.obs, self.pool, self.policy = obs, obs.pool, policy
-        self.events, self.cluster, self.all_pools = world
+        self.events, self.cluster, self.karpenter, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
         halt = halt_of(obs.pool, policy)

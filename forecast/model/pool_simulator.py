@@ -55,6 +55,7 @@ class PoolSimulator:
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
         """Add the NodePool's existing nodes. Return the list to which the simulation adds the future ones."""
+        self._model.karpenter.add_pool(self._model.pool, nodes, self._lives)
         self._rotations.resume_all(nodes)
         starting = {claim.name for claim in self._model.obs.claims if not claim.ready}
         for node in nodes:

@@ -96,6 +96,8 @@ class Rotations:
         if node.trigger == "Ahead":
             due = min(model.timetable().due_at(node.claim, attempt.start), node.deadline or NEVER)
             node.given_up = due - attempt.start if due < NEVER else ZERO
+        if attempt.deleted is not None:
+            model.karpenter.record_end(node)
         if attempt.deleted is not None or attempt.end == node.deadline:
             self._lives.add_successor(node)
         if attempt.waits_from is not None:

@@ -205,8 +205,8 @@ class SimulatedNode:
     """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
     drift: DriftReplacement | None = None
     """Set if Karpenter replaces the node for drift. The node is then not rotated, and does not expire."""
-    drift_blocker: Cause | None = None
-    """Why Karpenter does not replace the node, although it is Drifted."""
+    drift_blocker: str = ""
+    """Why Karpenter does not replace the node, although it is Drifted, as a clause after "because"."""
 
     @property
     def rotation(self) -> Attempt | None:
@@ -250,6 +250,13 @@ class SimulatedNode:
         """When the node's drain begins, for whatever reason. None if the node stays."""
         replacement = self.rotation or self.drift
         return self.turn if replacement is None else replacement.deleted
+
+    @property
+    def has_new_node_first(self) -> bool:
+        """Whether the new node is Ready before this node's drain begins."""
+        if self.drift is not None:
+            return self.drift.has_capacity
+        return self.rotation is not None and self.rotation.mode is Mode.SURGE
 
     def gone_at(self, drain_time: timedelta) -> datetime | None:
         """Return when the node's drain ends, or None if the node stays or the drain never ends.

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.model.cluster import SimulatedCluster
+from forecast.model.drift import KarpenterDrift
 from forecast.model.event_queue import (
     MAX_ATTEMPTS_AND_EXPIRIES,
     EventQueue,
@@ -23,6 +24,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.pool_model import World
 from forecast.model.pool_simulator import PoolSimulator
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
+from forecast.model.unrotated import UnrotatedLives
 from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
@@ -63,7 +65,8 @@ def simulate(
     ):
         raise ForecastTooLarge
     events, until = EventQueue(now), now + assumed.span
-    world = World(events, SimulatedCluster(initial_states[0].fleet), [])
+    fleet = initial_states[0].fleet
+    world = World(events, SimulatedCluster(fleet), KarpenterDrift(fleet, events, assumed), [])
     nodes_by_pool = {}
     for state in initial_states:
         nodes = [replace(node, attempts=[]) for node in state.lives]
@@ -71,7 +74,9 @@ def simulate(
         if policy is None:
             # The NodePool's RotationPolicy is invalid or several policies conflict, so there are no
             # rotations to simulate.
-            _mark_expiring_nodes(nodes, state.governance, until)
+            cause = _why_not_rotated(state.governance)
+            lives = UnrotatedLives(state.obs.pool, world.karpenter, cause, adds_successors=False)
+            nodes = lives.begin(nodes)
         else:
             nodes = PoolSimulator(state.obs, policy, state.evidence, assumed, world).begin(nodes)
         nodes_by_pool[state.obs.pool.name] = nodes
@@ -85,7 +90,7 @@ def simulate_until(
     assumed: Assumptions,
     watched: Callable[[SimulatedNode], bool],
 ) -> dict[str, list[SimulatedNode]]:
-    """Simulate until every node that ``watched`` selects has started its rotation or has expired.
+    """Simulate until every node that ``watched`` selects is being replaced or has expired.
 
     Return all simulated nodes, keyed by NodePool name. The simulation ends earlier if it reaches the end of
     the forecast period or becomes too large.
@@ -115,15 +120,6 @@ def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
     )
 
 
-def _mark_expiring_nodes(
-    nodes: list[SimulatedNode], governance: Governance, until: datetime
-) -> None:
-    """Set ``missed`` and ``cause`` on each of the ``nodes`` that Karpenter expires before ``until``.
-
-    Use this for a NodePool that is never rotated, because its RotationPolicy is invalid or policies conflict.
-    """
+def _why_not_rotated(governance: Governance) -> Cause:
     policies = " and ".join(f"RotationPolicy {name}" for name in governance.names)
-    cause = Cause(NOT_GOVERNED[governance.kind], f"The NodePool is selected by {policies}.")
-    for node in nodes:
-        if node.deadline is not None and node.deadline < until and not node.claim.deleting:
-            node.missed, node.cause = True, cause
+    return Cause(NOT_GOVERNED[governance.kind], f"The NodePool is selected by {policies}.")

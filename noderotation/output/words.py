@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from forecast.model.safety_status import SkippedNode
     from forecast.model.verification import PendingVerification
 
-EXPIRED, FALLBACK, STAYS = "expired", "fallback", "stays"
+EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
 OUTCOME_EXPLANATIONS: Final = {
     EXPIRED: "The node is not rotated in time, so Karpenter drains the node when its expireAfter runs out.",
@@ -44,6 +44,7 @@ OUTCOME_EXPLANATIONS: Final = {
     " the new node is Ready.",
     Mode.RECREATE.value: "The old node is drained first, because the RotationPolicy has"
     " the strategy Recreate.",
+    DRIFT: "The node is Drifted, so Karpenter replaces it without waiting for a maintenance window.",
     STAYS: "The node is not rotated and does not expire before the plan ends.",
 }
 """The explanation of each word that :func:`fate` returns."""
@@ -113,6 +114,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
 
 def fate(life: SimulatedNode) -> str:
     """Return one word for what happens to a node in the forecast, such as "expired" or "stays"."""
+    if life.drift is not None:
+        return DRIFT
     if life.rotation is None:
         # "stays" means that the node is neither rotated nor expires within the forecast.
         return EXPIRED if life.missed else STAYS
@@ -131,18 +134,24 @@ def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
 def reason(life: SimulatedNode, time_zone: tzinfo = UTC) -> str:
     """Return a phrase that explains why the forecast rotates a node, lets it expire, or leaves it running."""
     cause, rotation = life.cause or life.skip_cause, life.rotation
+    if life.drift is not None:
+        return "replaced by Karpenter, because the node is Drifted"
     if life.later_cause is not None:
         return f"will expire after the plan ends, because {causes.meaning(life.later_cause.code)}"
     if cause is not None:
         return causes.meaning(cause.code)
     if rotation is None:
-        if life.due is not None:
-            hazards = life.load.hazards
-            if hazards and hazards[0].until is None:
-                return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
-            return "due for rotation, but not rotated before the plan ends"
-        return "not yet due for rotation" if life.deadline else "the node never expires"
+        return _why_it_stays(life)
     return _describe_rotation(life, rotation, time_zone)
+
+
+def _why_it_stays(life: SimulatedNode) -> str:
+    if life.due is None:
+        return "not yet due for rotation" if life.deadline else "the node never expires"
+    hazards = life.load.hazards
+    if hazards and hazards[0].until is None:
+        return f"not rotated, because {causes.meaning(hazards[0].hazard.reason)}"
+    return "due for rotation, but not rotated before the plan ends"
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
@@ -235,7 +244,7 @@ def sums(plan: Plan) -> str:
     return (
         f"The plan covers {counted(existing_count, 'node')} in {counted(len(plan.pools), 'NodePool')}"
         f" for {format_human_duration(plan.assumed.span)} from {plan.now:%a %Y-%m-%d %H:%M} UTC, and"
-        f" contains {counted(len(plan.lives) - fates[EXPIRED] - fates[STAYS], 'rotation')}{fallback_note}"
+        f" contains {counted(sum(bool(life.rotation) for life in plan.lives), 'rotation')}{fallback_note}"
     )
 
 

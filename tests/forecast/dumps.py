@@ -17,6 +17,8 @@ NOW = datetime(2026, 11, 2, tzinfo=UTC)
 """The beginning of a Monday."""
 EXAMPLE = Path(__file__).parents[2] / "examples" / "fleet"
 KEPT = {"karpenter.sh/do-not-disrupt": "true"}
+NO_DRIFT = {"budgets": [{"nodes": "0", "reasons": ["Drifted"]}]}
+"""The ``spec.disruption`` with which Karpenter leaves Drifted nodes alone."""
 DAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
 
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.forecast.dumps import at, node, ours, planned, pod, policy, pool, run, starts
+from tests.forecast.dumps import NO_DRIFT, at, node, ours, planned, pod, policy, pool, run, starts
 
 FOUR = [node(name, "20h") for name in "abcd"]
 THREE_LANES = policy(surge={"parallelism": 3})
@@ -42,7 +42,7 @@ def test_recreate_waits_for_each_replacement_and_is_no_fallback() -> None:
 def test_a_node_that_has_only_drifted_comes_last() -> None:
     drifted, asked = node("a", "200h"), node("b", "300h", marks=ours(due="true"))
     drifted["items"][0]["status"]["conditions"].append({"type": "Drifted", "status": "True"})
-    plan = planned(policy(rotateDrifted=True), pool(), drifted, asked)
+    plan = planned(policy(rotateDrifted=True), pool(disruption=NO_DRIFT), drifted, asked)
     assert [(r["nodeClaim"], r["reason"]) for r in plan["rotations"]] == [
         ("b", "Requested"),
         ("a", "Drifted"),

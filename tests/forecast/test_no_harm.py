@@ -10,6 +10,7 @@ import pytest
 from hooks.rotation.model.records import Broken, Unrecovered
 from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import (
+    NO_DRIFT,
     NOW,
     Object,
     at,
@@ -175,7 +176,13 @@ def test_a_broken_workload_is_quoted_and_blocks_only_its_own_nodes() -> None:
 
 def test_a_halted_pool_rotates_only_its_trial() -> None:
     marks = ours(verification_failed=to_annotation(replace(FAILURE, trial="new")))
-    world = (policy(NIGHT), pool(marks=marks), A, drifted("new"), unready(pod("web", "new")))
+    world = (
+        policy(NIGHT),
+        pool(marks=marks, disruption=NO_DRIFT),
+        A,
+        drifted("new"),
+        unready(pod("web", "new")),
+    )
     plan = planned(*world)
     assert (starts(plan), missed(plan)) == ("new 2 02:00", {"a": "Halted"})
     assert status(*world)["halt"]["trial"] == "new"

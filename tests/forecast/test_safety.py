@@ -15,6 +15,7 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from tests.forecast.dumps import (
     KEPT,
+    NO_DRIFT,
     NOW,
     Object,
     at,
@@ -365,7 +366,7 @@ OUTDATED = [each for name in "abc" for each in (drifted(name), pod(name, name))]
 
 
 def test_an_unproven_revision_costs_one_canary_and_its_soak() -> None:
-    plan = planned(two_lanes(NIGHT, rotateDrifted=True), pool(), *OUTDATED)
+    plan = planned(two_lanes(NIGHT, rotateDrifted=True), pool(disruption=NO_DRIFT), *OUTDATED)
     assert starts(plan) == "a 2 02:00, b 2 02:20, c 2 02:20"
     assert [each["canary"] for each in plan["rotations"]] == [True, False, False]
 
@@ -377,7 +378,12 @@ def test_an_unproven_revision_costs_one_canary_and_its_soak() -> None:
 def test_no_canary_is_planned_for_a_proven_revision_or_if_checks_only_warn(
     safety: Object, proof: list[Object]
 ) -> None:
-    plan = planned(two_lanes(NIGHT, rotateDrifted=True, safety=safety), pool(), *OUTDATED, *proof)
+    plan = planned(
+        two_lanes(NIGHT, rotateDrifted=True, safety=safety),
+        pool(disruption=NO_DRIFT),
+        *OUTDATED,
+        *proof,
+    )
     assert starts(plan) == "a 2 02:00, b 2 02:00, c 2 02:16"
 
 
@@ -386,7 +392,7 @@ def test_no_canary_is_planned_for_a_proven_revision_or_if_checks_only_warn(
 
 def test_a_drift_loop_stops_only_the_rotations_for_drift() -> None:
     probe = DriftProbe("z", NOW - 60 * MINUTE, looping="d")
-    looping = pool(marks=ours(drift_probe=to_annotation(probe)))
+    looping = pool(marks=ours(drift_probe=to_annotation(probe)), disruption=NO_DRIFT)
     world = (policy(rotateDrifted=True), looping, A, drifted("d"))
     plan = planned(*world)
     assert starts(plan) == "a 2 02:00"

@@ -6,7 +6,8 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from forecast.model.comparison import Side, downtime_of
-from forecast.model.moves import POD_START, PodMove, most_pods_away
+from forecast.model.evictions import POD_START
+from forecast.model.moves import PodMove, most_pods_away
 from forecast.model.pod_risks import EXPLANATIONS, JOB_INTERRUPTED, is_let_finish
 from forecast.model.replicas import Replica
 from forecast.report import Report

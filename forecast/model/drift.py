@@ -1,0 +1,237 @@
+"""Simulate Karpenter's own replacement of Drifted nodes, both alone and beside the rotations.
+
+``docs/karpenter.md`` lists the rules. The caller simulates the expiries and rotations, and reports each of
+them here, because their drains use up the NodePool's disruption budgets too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+from functools import partial
+from typing import Final, Protocol
+
+from forecast.model.attempts import TICK
+from forecast.model.event_queue import EventQueue
+from forecast.model.evictions import Evictions, Tenant
+from forecast.model.fleet import Fleet
+from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
+from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode
+from forecast.nodepool_budgets import drift_budgets_of
+from hooks import names
+from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.policy.governance import resolve_governance
+
+_BEFORE_ALL_NAMES: Final = " "
+"""The rank with which Karpenter acts after the other events of a moment, but before any NodePool's sync."""
+_NO_BUDGET: Final = "the NodePool's disruption budgets do not allow it"
+
+
+class Lives(Protocol):
+    """The part of a simulation that keeps the nodes of one NodePool."""
+
+    def protected_until(self, node: SimulatedNode) -> datetime | None:
+        """Return until when noderotation keeps ``do-not-disrupt`` on the Node, or None if it does not."""
+
+    def replace_node(self, node: SimulatedNode, created: datetime | None) -> None:
+        """Remove a node that Karpenter has begun to replace, and add its new node if one is ``created``."""
+
+
+class KarpenterDrift:
+    """Karpenter's drift handling in all NodePools. A NodePool without Drifted nodes costs nothing."""
+
+    def __init__(self, fleet: Fleet, events: EventQueue, assumed: Assumptions) -> None:
+        self.fleet, self.events, self.assumed = fleet, events, assumed
+        self.evictions = Evictions(fleet, events.now, assumed.job_time)
+        self._pools: dict[str, _DriftingPool] = {}
+
+    def add_pool(self, pool: Pool, nodes: Iterable[SimulatedNode], lives: Lives) -> None:
+        """Begin to replace those of the NodePool's existing ``nodes`` that are Drifted."""
+        drifted = [node for node in nodes if node.claim.drifted and not node.claim.deleting]
+        for node in drifted:
+            node.drift_blocker = _NO_BUDGET
+        if drifted and not pool.drift_is_held:
+            self._pools[pool.name] = _DriftingPool(self, pool, drifted, lives)
+
+    def record_end(self, node: SimulatedNode) -> None:
+        """Record that the node expires now, or that a rotation that will delete it starts now."""
+        pool = self._pools.get(node.claim.pool)
+        if pool is not None and pool.waiting and not node.claim.deleting:
+            pool.record_end(node)
+
+
+class _DriftingPool:
+    """The Drifted nodes of one NodePool, and the numbers from which Karpenter computes its budget."""
+
+    def __init__(
+        self, karpenter: KarpenterDrift, pool: Pool, drifted: list[SimulatedNode], lives: Lives
+    ) -> None:
+        fleet, now = karpenter.fleet, karpenter.events.now
+        self._fleet, self._events, self._evictions = fleet, karpenter.events, karpenter.evictions
+        self._pool, self._lives = without_surge_usage(fleet.observation(pool, now)).pool, lives
+        self._budgets = drift_budgets_of(fleet.disruptions.get(pool.name))
+        policy = resolve_governance(fleet.policies, pool.labels).policy or DEFAULT_POLICY
+        self._provisioning = karpenter.assumed.surge_time(policy)
+        self._drain_time = partial(karpenter.assumed.drain_time, policy)
+        claims = fleet.claims_of(pool.name)
+        self._tenants = {c.name: list(self._evictions.tenants_of(c, policy.safety)) for c in claims}
+        # Real nodes run DaemonSets, so if there is no Pod at all, the input leaves the Pods out.
+        self._always_replaces = pool.static or not any(fleet.pods_on(c.node_name) for c in claims)
+        self._looks: set[datetime] = set()
+        # The NodeClaims that exist, those that are initialized, and those that use up the budget.
+        self._claims, self._initialized, self._disrupted = set[str](), set[str](), set[str]()
+        for claim in claims:
+            self._add_existing(claim)
+        self.waiting = dict.fromkeys(sorted(drifted, key=self._rank))
+        """The Drifted nodes that Karpenter may still replace, in the order in which it tries them."""
+        self._look_at(now)
+
+    def _add_existing(self, claim: Claim) -> None:
+        if any(each[:2] == ("InstanceTerminating", "True") for each in claim.conditions):
+            return
+        now, node = self._events.now, self._fleet.node(claim.node_name)
+        self._claims.add(claim.name)
+        if not claim.initialized:
+            if is_starting(claim, now) and not claim.deleting:
+                self._add_new(claim.name, claim.created)
+            return
+        self._initialized.add(claim.name)
+        is_leaving = is_disrupted(self._fleet, claim)
+        if is_leaving or (node is not None and not node.ready):
+            self._disrupted.add(claim.name)
+        if is_leaving:
+            start = claim.deleting_since or now + self._provisioning
+            self._drain(SimulatedNode(claim, claim.name, None), start, start)
+
+    def _rank(self, node: SimulatedNode) -> tuple[bool, datetime, str]:
+        since = node.claim.drifted_at
+        since = since if isinstance(since, datetime) else node.claim.created
+        return self._moves_from(node) is not None, since, node.claim.name
+
+    def _tenants_of(self, node: SimulatedNode) -> list[Tenant]:
+        tenants = self._tenants[node.origin]
+        if not node.generation:
+            return tenants
+        # Without a terminationGracePeriod, a blocked Pod never leaves its first node.
+        is_forced = self._fleet.claims[node.origin].termination_grace_period is not None
+        return [e for e in tenants if e.finishes == NEVER and (is_forced or e.until < NEVER)]
+
+    def _moves_from(self, node: SimulatedNode) -> datetime | None:
+        """Return from when Karpenter provisions a new node for the node's Pods, or None if it is empty."""
+        if self._always_replaces:
+            return self._events.now
+        return min(filter(None, (each.moves_from for each in self._tenants_of(node))), default=None)
+
+    def _look_at(self, moment: datetime) -> None:
+        if moment < NEVER and moment not in self._looks:
+            self._looks.add(moment)
+            self._events.schedule_at(moment, self._look, _BEFORE_ALL_NAMES)
+
+    def _look(self) -> None:
+        """Start as many replacements as the budgets allow, and look again when that can have changed."""
+        now = self._events.now
+        self._looks.discard(now)
+        allowed, until = self._budgets.allowance(len(self._initialized), now)
+        for node in tuple(self.waiting):
+            free_at, why = self._blocker(node)
+            if free_at > now:
+                node.drift_blocker = why
+                self._look_at(free_at)
+            elif allowed > len(self._disrupted):
+                self._replace(node)
+            else:
+                node.drift_blocker = self._why_used_up() if allowed else _NO_BUDGET
+                self._look_at(until)
+                break
+
+    def _why_used_up(self) -> str:
+        users = format_name_list(sorted(self._disrupted), 2)
+        return f"nodes that are draining or not Ready use up the disruption budget ({users})"
+
+    def _blocker(self, node: SimulatedNode) -> tuple[datetime, str]:
+        """Return until when Karpenter skips the node, whatever the budgets allow, and why."""
+        claim, now = node.claim, self._events.now
+        if claim.name not in self._initialized:
+            return NEVER, "the node is not initialized"
+        if (real := self._fleet.node(claim.node_name)) and real.opted_out:
+            return NEVER, f"the Node has the annotation {names.DO_NOT_DISRUPT}"
+        if (until := self._lives.protected_until(node)) and until > now:
+            return until, "noderotation protects the Node for a rotation"
+        if (self._moves_from(node) or NEVER) <= now and (why := self._why_no_new_node()):
+            return NEVER, why
+        tenants = self._tenants_of(node) if claim.termination_grace_period is None else []
+        last = max(tenants, key=lambda each: each.until, default=None)
+        if last is not None and last.until > now:
+            return last.until, (
+                f"Pod {last.blocker} cannot be evicted, and the node has no terminationGracePeriod"
+            )
+        opens = max((self._evictions.opens_at(e.pdb, now) for e in tenants if e.pdb), default=now)
+        return opens, "other drains use up a PodDisruptionBudget"
+
+    def _why_no_new_node(self) -> str:
+        pool = self._pool
+        if pool.not_ready is not None:
+            return "the NodePool is not Ready"
+        # Only a static NodePool counts the old node against the limit while it is replaced.
+        used = {"nodes": len(self._claims) + 1} if pool.static else pool.used
+        over = sorted(name for name, limit in pool.limits.items() if used.get(name, 0) > limit)
+        return f"a new node would exceed the NodePool's limit for {over[0]}" if over else ""
+
+    def _replace(self, node: SimulatedNode) -> None:
+        now, moves_from, name = self._events.now, self._moves_from(node), node.claim.name
+        del self.waiting[node]
+        self._disrupted.add(name)
+        node.drift_blocker = ""
+        if moves_from is None:
+            node.drift = DriftReplacement(now, now, now + TICK)
+            self._events.schedule_at(now + TICK, partial(self._remove, name))
+            self._lives.replace_node(node, None)
+            return
+        # If every Pod is blocked, Karpenter asks for a new node only when a Pod can leave.
+        ready_at = now + self._provisioning
+        deleted = min(ready_at, node.deadline or NEVER) if moves_from <= now else now
+        end = self._drain(node, deleted, ready_at)
+        has_capacity = moves_from <= now and deleted == ready_at
+        node.drift = DriftReplacement(now, deleted, end if end < NEVER else None, has_capacity)
+        created = max(min(moves_from, end), now)
+        self._add_new(node.successor_name, created)
+        self._lives.replace_node(node, created if created < NEVER else None)
+
+    def record_end(self, node: SimulatedNode) -> None:
+        """Let the drain of a node that expires or is rotated use up the budget."""
+        now, name, rotation = self._events.now, node.claim.name, node.rotation
+        self.waiting.pop(node, None)
+        deleted = max(node.deleted_at or now, now)
+        if name in self._initialized:
+            self._events.schedule_at(deleted, partial(self._disrupted.add, name))
+        end = self._drain(node, deleted, max(now + self._provisioning, deleted))
+        moves_from = now if rotation else self._moves_from(node)
+        if moves_from is not None and not node.replaced:
+            self._add_new(node.successor_name, max(min(moves_from, end), now))
+
+    def _drain(self, node: SimulatedNode, start: datetime, capacity_at: datetime) -> datetime:
+        """Schedule the end of the node's drain, and return its time."""
+        claim = node.claim
+        usual = max(self._drain_time(claim.termination_grace_period), TICK)
+        end = self._evictions.drain(claim, self._tenants_of(node), start, capacity_at, usual)
+        self._events.schedule_at(end, partial(self._remove, claim.name))
+        return end
+
+    def _add_new(self, name: str, created: datetime) -> None:
+        self._claims.add(name)
+        ready_at = add_clamped(created, self._provisioning)
+        self._events.schedule_at(ready_at, partial(self._initialize, name))
+
+    def _initialize(self, name: str) -> None:
+        if name in self._claims:
+            self._initialized.add(name)
+            self._look_at(self._events.now)
+
+    def _remove(self, name: str) -> None:
+        for group in (self._claims, self._initialized, self._disrupted):
+            group.discard(name)
+        self._look_at(self._events.now)

@@ -1,0 +1,161 @@
+"""Predict which Pods make Karpenter skip a Drifted node, and how long they prolong a drain.
+
+A drain uses up the NodePool's disruption budget for as long as it lasts. Drains that run at the same time
+also delay each other, if their Pods share a PodDisruptionBudget (PDB).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right, insort
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from forecast.model.fleet import Fleet
+from forecast.model.job_ends import expected_end, protection_period
+from hooks.rotation.checks.budgets import is_operator_managed, is_replaced_by_rollout, is_role_pdb
+from hooks.rotation.checks.drain_blockers import (
+    describe_blocking_pods,
+    do_not_disrupt_blocker,
+    pods_to_drain,
+)
+from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+
+POD_START: Final = timedelta(minutes=1)
+"""How long a new Pod is assumed to take to become Ready once it has a node."""
+_STILL_STARTING: Final = timedelta(minutes=10)
+"""The age up to which a Pod that is not Ready is expected to become Ready."""
+
+
+class Tenant(NamedTuple):
+    """One Pod of a node, and what limits its eviction."""
+
+    # What refuses the eviction now, and until when. An evictable Pod has "" and the start of the forecast.
+    blocker: str
+    until: datetime
+    # Whether the blocker also prolongs a drain. Some PDBs open once the drain has begun.
+    blocks_drain: bool
+    # When the Pod has run to completion, or NEVER.
+    finishes: datetime
+    # From when Karpenter provisions capacity for the Pod before the drain. None if the Pod needs none.
+    moves_from: datetime | None
+    # The Pod's PDB, if that allows evictions.
+    pdb: Budget | None
+
+
+class Evictions:
+    """The Pods on the existing nodes, and the evictions that have used up each PDB so far."""
+
+    def __init__(self, fleet: Fleet, now: datetime, job_time: timedelta | None) -> None:
+        self._fleet, self._now, self._job_time = fleet, now, job_time
+        self._pdbs: dict[tuple[str, str], Budget] = {}
+        self._gaps = defaultdict[tuple[str, str], list[tuple[datetime, datetime]]](list)
+        """For each PDB, when each evicted Pod is Ready again and when it left, in order."""
+
+    def tenants_of(self, claim: Claim, safety: Safety) -> Iterator[Tenant]:
+        """Yield the running Pods of an existing node."""
+        fleet, now = self._fleet, self._now
+        for pod in fleet.pods_on(claim.node_name):
+            if pod.deleting or pod.phase in FINISHED_PHASES or pod.surge_for:
+                continue
+            is_drained = bool(pods_to_drain((pod,)))
+            near = fleet.pdbs_near((pod,)) if is_drained else ()
+            pdbs = [self._settled(pdb) for pdb in near if pdb_selects_pod(pdb, pod)]
+            finishes = NEVER
+            if pod.runs_to_completion:
+                finishes = expected_end(fleet, pod, now, self._job_time)
+            until = moves_from = now
+            if blocker := do_not_disrupt_blocker(pod, now):
+                blocker, until = f"{pod.key} ({blocker})", _protection_end(pod, now)
+                moves_from = until
+            refusals = (
+                describe_blocking_pods((replace(pod, do_not_disrupt=None),), pdbs, now)
+                if pdbs
+                else ()
+            )
+            if refusals:
+                is_drained = bool(blocker) or not self._opens_in_drain(pdbs, pod, safety)
+                blocker, until = refusals[0], NEVER
+                if len(pdbs) > 1 or not pdbs[0].opens_with_more_pods:
+                    moves_from = NEVER
+            yield Tenant(
+                blocker,
+                min(until, finishes),
+                is_drained,
+                finishes,
+                moves_from if reschedulable_pods((pod,)) else None,
+                pdbs[0] if pdbs and pdbs[0].allowed > 0 and not refusals else None,
+            )
+
+    def _settled(self, pdb: Budget) -> Budget:
+        """Return the PDB as it will be when the Pods that are moving now have become Ready."""
+        key = pdb.namespace, pdb.name
+        if key not in self._pdbs:
+            is_exhausted = pdb.allowed <= 0 and not pdb.never_allows
+            recovers = is_exhausted and (pdb.stale or self._has_moving_pod(pdb))
+            self._pdbs[key] = replace(pdb, allowed=1) if recovers else pdb
+        return self._pdbs[key]
+
+    def _has_moving_pod(self, pdb: Budget) -> bool:
+        pods = () if pdb.selector is None else self._fleet.pods_in(pdb.namespace, pdb.selector)
+        starting = (pod.created for pod in pods if not pod.ready)
+        return any(pod.deleting for pod in pods) or any(
+            isinstance(at, datetime) and self._now - at < _STILL_STARTING for at in starting
+        )
+
+    def _opens_in_drain(self, pdbs: list[Budget], pod: Pod, safety: Safety) -> bool:
+        pdb, *others = pdbs
+        return not others and (
+            is_operator_managed(safety, pdb)
+            or is_replaced_by_rollout(pdb, pod, self._fleet.is_rolled)
+            or (pdb.never_allows and is_role_pdb(self._fleet, pdb, pod))
+        )
+
+    def opens_at(self, pdb: Budget, earliest: datetime) -> datetime:
+        """Return the first time from ``earliest`` on at which the drains so far leave the PDB an eviction."""
+        gaps = self._gaps[pdb.namespace, pdb.name]
+        gaps = gaps[bisect_right(gaps, (earliest, NEVER)) :]
+        departures = sorted(left for _, left in gaps)
+        times = enumerate((earliest, *(back for back, _ in gaps)))
+        return next(at for back, at in times if bisect_right(departures, at) - back < pdb.allowed)
+
+    def drain(
+        self,
+        claim: Claim,
+        tenants: list[Tenant],
+        start: datetime,
+        capacity_at: datetime,
+        usual: timedelta,
+    ) -> datetime:
+        """Record the evictions of a drain, and return when it ends, which may be NEVER.
+
+        ``usual`` is how long the drain takes if neither a blocked Pod nor another drain delays it.
+        """
+        grace = duration_or_none(claim.termination_grace_period)
+        limit, end = (
+            NEVER if grace is None else add_clamped(start, grace),
+            add_clamped(start, usual),
+        )
+        for each in tenants:
+            evictable = max(each.until if each.blocker and each.blocks_drain else start, start)
+            if each.pdb is not None:
+                evictable = self.opens_at(each.pdb, evictable)
+            end = max(end, min(add_clamped(evictable, usual), each.finishes))
+        for pdb in (each.pdb for each in tenants if each.pdb and each.until <= start):
+            left = min(self.opens_at(pdb, start), limit)
+            back = add_clamped(max(left, capacity_at), min(POD_START, usual))
+            insort(self._gaps[pdb.namespace, pdb.name], (back, left))
+        return min(end, limit)
+
+
+def _protection_end(pod: Pod, now: datetime) -> datetime:
+    period = protection_period(pod)
+    started = pod.started if isinstance(pod.started, datetime) else now
+    return NEVER if period is None else add_clamped(started, period)
