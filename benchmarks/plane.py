@@ -53,6 +53,9 @@ class BarePlane(ControlPlane):
     ``children`` are the processes, by name; ``webhook`` is where reviews go, once it serves.
     """
 
+    # The measured webhook must compete with the API server on equal terms.
+    prioritized = ()
+
     def __init__(self, programs: Mapping[str, Path], say: Callable[[str], None] = print) -> None:
         """Nothing is started before ``with``."""
         super().__init__(programs, say)

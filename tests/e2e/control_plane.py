@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from types import TracebackType
-from typing import Self, TypeAlias
+from typing import ClassVar, Self, TypeAlias
 from urllib.parse import urlsplit
 
 from tests.e2e.api import Api
@@ -37,6 +37,10 @@ class ControlPlane:
     ``api`` talks to it as its administrator. ``logs`` is a directory of its own: removed at the end
     unless ``keep_logs()`` was called, which a failing test does.
     """
+
+    prioritized: ClassVar[tuple[str, ...]] = ("etcd", "kube-apiserver")
+    """Every other program waits for these. On a busy machine a call would otherwise take up to half a
+    second, and a sync of sixteen calls would exceed the bounds of the scenarios."""
 
     def __init__(
         self,
@@ -254,6 +258,8 @@ class ControlPlane:
             name, [str(self._programs[name]), *flags], self.logs, {**THRIFTY, **(environment or {})}
         )
         self._running.callback(child.stop)
+        if name in self.prioritized:
+            child.prioritize()
         return child
 
     def _stop(self) -> None:

@@ -93,6 +93,11 @@ class Child:
         """Its process id, which is its process group's as well."""
         return self._process.pid
 
+    def prioritize(self) -> None:
+        """Give the program more CPU time than others, if the kernel schedules by session and permits it."""
+        with suppress(OSError):
+            Path(f"/proc/{self.pid}/autogroup").write_text("-10")
+
     def await_healthy(self, healthy: Callable[[], bool], seconds: float = 90.0) -> None:
         """Wait until ``healthy()``; raises :class:`ProcessError` when it ends or takes too long."""
         end = time.monotonic() + seconds
