@@ -10,10 +10,11 @@ import pytest
 from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
 from simulator.verdict.history import Change
-from tests.scenarios.embedded_stage import START, EmbeddedStage
+from tests.scenarios.embedded_stage import START
 from tests.scenarios.foreseen import snapshot_of
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
 
 SPAN, TOLERANCE = timedelta(minutes=30), timedelta(seconds=30)
 
@@ -49,7 +50,7 @@ def first_outage(changes: Sequence[Change], after: datetime) -> datetime | None:
 def test_same_expiries_and_same_outage(protection: str, grace: str, *, is_down: bool) -> None:
     marks = {DO_NOT_DISRUPT: "true"} if protection == "do-not-disrupt" else {}
     shape = Shape(stateful=0, stateless=2, lifetime="20m", grace=grace, pod_annotations=marks)
-    with EmbeddedStage("w") as stage:
+    with DirectStage("w") as stage:
         world = World(stage, "w0", shape)
         world.create()
         world.register_after("2m")

@@ -27,11 +27,11 @@ from hooks.rotation.reports.status import status_of
 from tests.docs.pages import ROOT
 from tests.forecast import dumps
 from tests.forecast.added_checks import MINUTE, ZONES
-from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, happened, planned, snapshot_of
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy, stamp
 from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
 from tests.support.mutants import Mutant, Substitution, mutate
 
 Starts: TypeAlias = dict[str, float]
@@ -63,7 +63,7 @@ EXPECTED: dict[str, Starts] = {
 
 def plan_and_play(name: str) -> dict[str, object]:
     """Return the starts in a plan and on the embedded cluster, and the policy's ``status.heldBy``."""
-    with EmbeddedStage(name) as stage:
+    with DirectStage(name) as stage:
         stage.api.apply_objects(node_class(name), node_pool(name, Shape()))
         for app, zone in (("first", A), ("second", B)):
             place = {"pool": name, names.ZONE_LABEL: zone}

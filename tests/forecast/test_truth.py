@@ -25,6 +25,7 @@ from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
 from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
 from tests.support.sizes import sized
 
 CONTROLLER_DELAY = TURN_DELAY + SHORT_RESYNC_DELAY
@@ -96,7 +97,7 @@ def share_a_budget(stage: EmbeddedStage, one: World, other: World) -> None:
 @pytest.mark.parametrize("seed", SEEDS)
 def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int) -> None:
     chance = Random(seed)
-    with EmbeddedStage("w", seed=seed) as stage:
+    with DirectStage("w", seed=seed) as stage:
         worlds = [a_pool(stage, f"w{n}", chance) for n in range(1 + (seed % 4 == 3))]
         if worlds[1:]:
             share_a_budget(stage, *worlds)
@@ -109,7 +110,7 @@ def test_same_order_same_modes_same_misses_and_starts_within_a_minute(seed: int)
 @pytest.mark.slow
 @pytest.mark.parametrize(("choice", "rotated"), [("Rotate", 2), ("Expire", 0)])
 def test_nodes_under_a_closed_pdb_wait_for_their_last_chance(choice: str, rotated: int) -> None:
-    with EmbeddedStage("w") as stage:
+    with DirectStage("w") as stage:
         world = World(stage, "w0", Shape(stateful=0, stateless=2, lifetime="50m", grace="2m"))
         world.create()
         world.live_for("720h")
@@ -126,7 +127,7 @@ def test_nodes_under_a_closed_pdb_wait_for_their_last_chance(choice: str, rotate
 
 @pytest.mark.slow
 def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
-    with EmbeddedStage("w") as stage:
+    with DirectStage("w") as stage:
         world = World(stage, "w0", Shape(stateful=0, stateless=3))
         world.create()
         world.register_after("1m")
@@ -145,7 +146,7 @@ def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
 def test_nodes_that_expire_together_are_saved_by_rotating_ahead(
     *, ahead: bool, missed: int
 ) -> None:
-    with EmbeddedStage("w") as stage:
+    with DirectStage("w") as stage:
         world = World(stage, "w0", Shape(stateful=0, stateless=4, lifetime="50m", grace="1m"))
         world.create()
         world.live_for("720h")
@@ -192,7 +193,7 @@ def window(opens: datetime, minutes: int) -> Object:
 def test_the_timetable_comes_true(seed: int) -> None:
     """Nodes of one Deployment live for a few of many short windows, some of which are excluded."""
     chance = Random(seed)
-    with EmbeddedStage("w", seed=seed) as stage:
+    with DirectStage("w", seed=seed) as stage:
         life = f"{chance.randrange(2400, 4200)}s"
         world = World(stage, "w0", Shape(stateful=0, stateless=3, lifetime=life, grace="1m"))
         world.create()

@@ -52,7 +52,7 @@ def promtool(*arguments: str) -> None:
     assert shutil.which("promtool"), "needs promtool (on Debian: apt-get install prometheus)"
     done = subprocess.run(
         ["promtool", *arguments],
-        env=os.environ | {"GOGC": "800"},
+        env=os.environ | {"GOGC": "800", "GOMAXPROCS": "1"},
         capture_output=True,
         text=True,
         check=False,
