@@ -75,7 +75,7 @@ metadata:
   creationTimestamp: '2026-11-03T02:00:41Z'
   labels: {karpenter.sh/nodepool: api}
 spec: {expireAfter: 504h}
-status: {nodeName: ip-10-0-1-87.ec2.internal}
+status: {nodeName: ip-10-0-1-87.ec2.internal, imageID: ami-0e5f6a7b}
 ---
 apiVersion: karpenter.sh/v1
 kind: NodeClaim
@@ -85,7 +85,7 @@ metadata:
   creationTimestamp: '2026-11-03T03:05:20Z'
   labels: {karpenter.sh/nodepool: api}
 spec: {expireAfter: 504h}
-status: {nodeName: ip-10-0-2-15.ec2.internal}
+status: {nodeName: ip-10-0-2-15.ec2.internal, imageID: ami-0e5f6a7b}
 ---
 apiVersion: karpenter.sh/v1
 kind: NodeClaim
@@ -95,7 +95,7 @@ metadata:
   creationTimestamp: '2026-11-02T14:31:02Z'
   labels: {karpenter.sh/nodepool: batch}
 spec: {expireAfter: 504h}
-status: {nodeName: ip-10-0-3-52.ec2.internal}
+status: {nodeName: ip-10-0-3-52.ec2.internal, imageID: ami-0e5f6a7b}
 ---
 apiVersion: karpenter.sh/v1
 kind: NodeClaim
@@ -105,7 +105,7 @@ metadata:
   creationTimestamp: '2026-10-29T09:12:44Z'
   labels: {karpenter.sh/nodepool: batch}
 spec: {expireAfter: 504h}
-status: {nodeName: ip-10-0-3-9.ec2.internal}
+status: {nodeName: ip-10-0-3-9.ec2.internal, imageID: ami-0e5f6a7b}
 ---
 apiVersion: noderotation.io/v1alpha1
 kind: RotationRecord

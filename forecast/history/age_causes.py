@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -37,6 +37,15 @@ class AgeCause:
     summary: str
     detail: str = ""
 
+    @staticmethod
+    def of_all(found: Sequence[AgeCause]) -> AgeCause:
+        """Return several causes as one, under the code of the first."""
+        return AgeCause(
+            found[0].code,
+            " ".join(cause.summary for cause in found),
+            " ".join(cause.detail for cause in found if cause.detail),
+        )
+
     @property
     def message(self) -> str:
         """The summary and the detail."""
@@ -58,7 +67,8 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
         )
         return AgeCause("EndNotObserved", summary)
     passed = created + limit
-    found = [*_why_not_rotated(age, passed, archive), *_why_not_gone(age, created, passed)]
+    found = list(why_not_rotated(age, archive)) or list(_why_not_seen(age, passed, archive))
+    found += _why_not_gone(age, created, passed)
     attempts = archive.records_of(age.node.node_claim, age.node.uid)
     if (
         found[0].code == causes.ATTEMPTS_FAILED
@@ -66,14 +76,11 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
     ):
         # The node was over the limit before the first attempt, so the failures only added to its age.
         found.insert(0, found.pop())
-    return AgeCause(
-        found[0].code,
-        " ".join(cause.summary for cause in found),
-        " ".join(cause.detail for cause in found if cause.detail),
-    )
+    return AgeCause.of_all(found)
 
 
-def _why_not_rotated(age: NodeAge, passed: datetime, archive: Archive) -> Iterator[AgeCause]:
+def why_not_rotated(age: NodeAge, archive: Archive) -> Iterator[AgeCause]:
+    """Yield what is known to have kept noderotation from rotating the node."""
     if not age.governed:
         yield AgeCause("NoPolicy", "No RotationPolicy governs the NodePool.")
         return
@@ -90,8 +97,11 @@ def _why_not_rotated(age: NodeAge, passed: datetime, archive: Archive) -> Iterat
     ):
         reason, message = age.blocked_by.reason, age.blocked_by.message
         yield AgeCause(reason, describe_blocker(reason), message and causes.with_period(message))
+
+
+def _why_not_seen(age: NodeAge, passed: datetime, archive: Archive) -> Iterator[AgeCause]:
     inventory = archive.inventories.get(age.pool)
-    if inventory is None or failed or age.blocked_by is not None:
+    if inventory is None:
         return
     if passed < inventory.recording_since:
         yield AgeCause("BeforeRecording", "The node passed the limit before the history began.")

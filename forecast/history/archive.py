@@ -40,6 +40,10 @@ class Archive:
     pools_created: Mapping[str, datetime]
     missing_kinds: frozenset[str]
     """The kinds that the input leaves out, although the cluster may have such objects."""
+    complete_kinds: frozenset[str]
+    """The kinds that were listed in the cluster itself. A file can contain only some objects of a kind."""
+    origin: str
+    """Where the objects were read, such as the name and address of the cluster."""
     newest: datetime | None
     """The latest timestamp in the input, which shows roughly when a dump was taken."""
 
@@ -90,6 +94,11 @@ class Archive:
                 self.fleet,
                 node_pools={n: pool for n, pool in self.fleet.node_pools.items() if n in pools},
                 claims={n: claim for n, claim in self.fleet.claims.items() if claim.pool in pools},
+                nodes={
+                    name: node
+                    for name, node in self.fleet.nodes.items()
+                    if node.labels.get(names.NODEPOOL_LABEL, "") in pools
+                },
             ),
         )
 

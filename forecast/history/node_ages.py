@@ -31,7 +31,10 @@ NOT_RECORDED: Final = "NotRecorded"
 
 
 class Verdict(StrEnum):
-    """How an age, or all ages of a report, compare with the limit."""
+    """How an age, or all ages of a report, compare with the limit, from the worst verdict to the best.
+
+    A node that still runs an unwanted image also counts as ``over``.
+    """
 
     OVER = "over"
     UNKNOWN = "unknown"
@@ -85,12 +88,17 @@ class NodeAge:
         return Verdict.WITHIN if self.most is not None and self.most <= limit else Verdict.UNKNOWN
 
 
-def node_ages(archive: Archive, period: Period) -> list[NodeAge]:
-    """Return every known node that existed in the period, oldest first."""
+def node_ages(archive: Archive, period: Period, *, with_newer: bool = False) -> list[NodeAge]:
+    """Return every known node that existed in the period, oldest first.
+
+    ``with_newer`` adds the running nodes that were created after the period.
+    """
     ages = [
         _cut(age, period.until)
         for age in known_nodes(archive, period.until)
-        if age.ended_by >= period.since and (age.node.created_at or period.until) <= period.until
+        if age.ended_by >= period.since
+        if (age.node.created_at or period.until) <= period.until
+        or (with_newer and age.state == RUNNING)
     ]
     return sorted(ages, key=lambda age: (-(age.most or ZERO), age.node.node_claim))
 

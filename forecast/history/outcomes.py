@@ -9,6 +9,7 @@ from forecast.history.node_ages import NOT_RECORDED
 from hooks.history.model import Outcome
 
 _WORDS: Final[Mapping[str, str]] = {
+    Outcome.ROTATED: "rotated",
     Outcome.FAILED: "failed",
     Outcome.CANCELLED: "cancelled",
     Outcome.EXPIRED: "expired",
@@ -21,7 +22,6 @@ _WORDS: Final[Mapping[str, str]] = {
 }
 
 
-def describe_counts(counts: Mapping[str, int], *, rotated: str = "rotated") -> str:
-    """Return a list such as "12 rotated, 2 expired". ``rotated`` is the word for the outcome Rotated."""
-    words = {Outcome.ROTATED.value: rotated, **_WORDS}
-    return ", ".join(f"{counts[key]:,} {word}" for key, word in words.items() if counts.get(key))
+def describe_counts(counts: Mapping[str, int]) -> str:
+    """Return a list such as "12 rotated, 2 expired"."""
+    return ", ".join(f"{counts[key]:,} {word}" for key, word in _WORDS.items() if counts.get(key))

@@ -11,6 +11,7 @@ from forecast.history.period import Period
 from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
 from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
+from hooks.protocol.suggestions import closest_names
 from hooks.values import value_class
 
 
@@ -64,6 +65,16 @@ def workload_names(workload: str) -> tuple[str, ...]:
     return workload, workload.rpartition(" ")[2]
 
 
+def similar_workloads(archive: Archive, wanted: str) -> str:
+    """Return a sentence that names similar workloads, if there are any and no record has the wanted one."""
+    # Only the form that the user has tried is suggested.
+    form = 0 if " " in wanted else 1
+    moved = {workload_names(each)[form] for record in archive.records for each in record.workloads}
+    if not moved or wanted in moved:
+        return ""
+    return f"The closest names are {', '.join(map(repr, closest_names(wanted[:253], moved)))}."
+
+
 def select_history(
     archive: Archive, period: Period, filters: Filters, notes: Sequence[str]
 ) -> History:
@@ -78,6 +89,17 @@ def select_history(
     cut = sum(r.more_workloads > 0 and r.times.ended_at in period for r in archive.records)
     if filters.workload and cut:
         notes = [*notes, f"The list of workloads is incomplete in {counted(cut, 'record')}."]
+    if filters.workload and not any(filters.names_one_of(r.workloads) for r in archive.records):
+        unlisted = (
+            "Only rotations record their workloads. The history does not show the Pods that Karpenter"
+            " moved by expiry, consolidation or drift."
+        )
+        similar = similar_workloads(archive, filters.workload)
+        notes = [
+            unlisted,
+            *([f"No record has that workload. {similar}"] if similar else []),
+            *notes,
+        ]
     return History(
         archive,
         period,

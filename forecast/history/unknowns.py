@@ -30,6 +30,7 @@ ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_INPUT: Final = "MissingInput"
 NO_INVENTORY: Final = "NoInventory"
 NO_POLICY: Final = "NoPolicy"
+SUCCESSOR_NOT_RECORDED: Final = "SuccessorNotRecorded"
 _WRITE_DELAY: Final = timedelta(minutes=5)
 """How long after its creation a new node may be missing from the inventory although all is well."""
 _MAX_NAMES: Final = 3
@@ -101,10 +102,13 @@ def _missing_kinds(archive: Archive) -> Iterator[Unknown]:
     if archive.fleet.node_pools and not any(each.nodes for each in archive.inventories.values()):
         # All NodePools can be empty.
         missing -= {"NodeClaim"} if archive.inventories else set()
-    for kind, consequence in _CONSEQUENCES.items():
-        if kind in missing:
-            message = f"The input contains no {kind}, so {consequence}."
-            yield Unknown(MISSING_INPUT, message, objects=(kind,))
+    return (missing_kind(kind) for kind in _CONSEQUENCES if kind in missing)
+
+
+def missing_kind(kind: str) -> Unknown:
+    """Return what is not known because the input has no objects of this kind."""
+    message = f"The input contains no {kind}, so {_CONSEQUENCES[kind]}."
+    return Unknown(MISSING_INPUT, message, objects=(kind,))
 
 
 def _invalid_objects(archive: Archive, period: Period) -> Iterator[Unknown]:
@@ -154,7 +158,7 @@ def _gaps(archive: Archive, period: Period) -> Iterator[Unknown]:
                 by_cause[cause].append(gap)
     for cause, gaps in by_cause.items():
         cut = _cut(gaps, period)
-        is_everywhere = {gap.pool for gap in gaps} == set(archive.inventories)
+        is_everywhere = _is_same_in_all(cut, archive, period)
         where = "" if is_everywhere and cause != model.NOT_GOVERNED else _name_pools(gaps)
         routine = cause == model.UNCONFIRMED and not _is_behind(archive, period)
         hidden_age = _longest(gaps) if cause in _HIDING_ONLY_NEW_NODES else timedelta.max
@@ -166,6 +170,14 @@ def _gaps(archive: Archive, period: Period) -> Iterator[Unknown]:
             hidden_age = max(_longest_unobserved(gap, archive.observed) for gap in gaps)
         message = _describe_gaps(cause, cut, where, period)
         yield Unknown(cause, message, hidden_age, cut, routine=routine)
+
+
+def _is_same_in_all(gaps: Sequence[PoolGap], archive: Archive, period: Period) -> bool:
+    """Return whether every NodePool has these gaps, so that a message does not have to name any."""
+    ends: dict[str, set[str]] = {pool: set() for pool in archive.inventories}
+    for gap in gaps:
+        ends[gap.pool].add(period.minute(gap.until))
+    return all(each == ends[gaps[0].pool] for each in ends.values())
 
 
 def _gaps_of(
@@ -211,11 +223,12 @@ def _longest_unobserved(gap: PoolGap, observed: Iterable[Interval]) -> timedelta
 
 def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Period) -> str:
     of_pools = pools and f" of {pools}"
-    last = period.moment(max(gap.until for gap in gaps))
     if cause == model.NOT_RECORDING:
-        return f"The history{of_pools} begins at {last}. Nodes that ended earlier are missing."
+        ends = _describe_ends(gaps, period, "at", name_pools=bool(pools))
+        return f"The history begins {ends}. Nodes that ended earlier are missing."
     if cause == model.PRUNED:
-        return f"The retention has deleted records{of_pools} from before {last}."
+        ends = _describe_ends(gaps, period, "from before", name_pools=bool(pools))
+        return f"The retention has deleted records {ends}."
     if cause == model.UNCONFIRMED:
         idle = min(gaps, key=lambda gap: gap.since)
         return (
@@ -234,6 +247,19 @@ def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Peri
             f"No RotationPolicy governed {pools} {when}, so nodes that ended then may be missing."
         )
     return f"Records{of_pools} are missing {when} ({cause})."
+
+
+def _describe_ends(gaps: Sequence[PoolGap], period: Period, word: str, *, name_pools: bool) -> str:
+    """Return when the last of the gaps ends and for which NodePools, and then when the first one ends."""
+    by_end = defaultdict(list)
+    for gap in sorted(gaps, key=lambda gap: gap.until, reverse=True):
+        by_end[period.moment(gap.until)].append(gap)
+    last, *earlier = by_end
+    text = f"{word} {last}" + f" for {_name_pools(by_end[last])}" * name_pools
+    if not earlier:
+        return text
+    others = _name_pools(gap for end in earlier for gap in by_end[end])
+    return f"{text}, and {word} {earlier[-1]}{' or later' * (len(earlier) > 1)} for {others}"
 
 
 def _is_behind(archive: Archive, period: Period) -> bool:
@@ -260,11 +286,11 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
     if bounded:
         longest = format_age(max(age.ended_by - age.seen_at for age in bounded))
         text = f"The time of the end is uncertain, by up to {longest}, for"
-        yield _about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
+        yield about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
     if "NodeClaim" in archive.missing_kinds:
         return
     if gone := [age.node.node_claim for age in ages if age.state == NOT_RECORDED]:
-        yield _about_nodes("EndNotRecorded", "The NodeClaim is gone without a record for", gone)
+        yield about_nodes("EndNotRecorded", "The NodeClaim is gone without a record for", gone)
     known = {age.node.node_claim for age in ages} | {""}
     successors = [
         record.successor.node_claim
@@ -277,7 +303,7 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
     ]
     if successors:
         text = "Only a rotation's record, which names the node as its successor, remains of"
-        yield _about_nodes("SuccessorNotRecorded", text, successors, timedelta.max)
+        yield about_nodes(SUCCESSOR_NOT_RECORDED, text, successors, timedelta.max)
 
 
 def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
@@ -294,12 +320,13 @@ def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
         if len(numbers) <= max(numbers) - lowest:
             incomplete.append(node.node_claim)
     if incomplete:
-        yield _about_nodes(ATTEMPT_NOT_RECORDED, "An earlier attempt has no record for", incomplete)
+        yield about_nodes(ATTEMPT_NOT_RECORDED, "An earlier attempt has no record for", incomplete)
 
 
-def _about_nodes(
+def about_nodes(
     code: str, text: str, claims: Iterable[str], hidden_age: timedelta = timedelta(0)
 ) -> Unknown:
+    """Return a gap whose message is ``text``, followed by the number and the first names of the nodes."""
     unique = tuple(dict.fromkeys(claims))
     message = f"{text} {counted(len(unique), 'node')}: {format_name_list(unique, _MAX_NAMES)}."
     return Unknown(code, message, hidden_age, objects=unique)

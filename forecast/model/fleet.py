@@ -11,6 +11,7 @@ from itertools import islice
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
 from forecast.model.graceful_drain import DrainRules, Protection
 from forecast.nodepool_budgets import Disruption
+from hooks import names
 from hooks.drain.model import Deployment
 from hooks.lazy import lazy
 from hooks.rotation.checks.budgets import deployment_name
@@ -72,6 +73,17 @@ class Fleet:
     def claims_of(self, pool: str) -> tuple[Claim, ...]:
         """Return the NodeClaims of the named NodePool."""
         return tuple(claim for claim in self.claims.values() if claim.pool == pool)
+
+    def nodes_without_claim(self) -> list[Node]:
+        """Return the Nodes that Karpenter has labelled with a NodePool, but whose NodeClaim is missing."""
+        claimed = {claim.node_name for claim in self.claims.values()}
+        return [
+            node
+            for node in self.nodes.values()
+            if node.name not in claimed
+            and node.owner_claim not in self.claims
+            and names.NODEPOOL_LABEL in node.labels
+        ]
 
     def observation(self, pool: Pool, now: datetime) -> Observation:
         """Return the objects that Metacontroller would send to the sync hook for this NodePool."""

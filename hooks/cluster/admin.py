@@ -44,6 +44,7 @@ class AdminClient:
         notify: Callable[[str], None] = lambda _: None,
     ) -> None:
         access = find_access(kubeconfig, context)
+        self.name = access.name
         self.ca_file: str | None = access.configuration.ssl_ca_cert
         connection = connect(access)
         self.connection: Connection = replace(connection, retries=Retries(notify))

@@ -46,6 +46,8 @@ class ClusterAccess:
     configuration: Configuration
     authorization: Authorization
     impersonation: Headers = ()
+    name: str = ""
+    """The name of the cluster in the kubeconfig, if there is one."""
 
 
 class TokenFile:
@@ -153,7 +155,8 @@ def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
     loader.load_and_set(configuration)
     if "proxy-url" not in cluster:
         _skip_proxy_for_loopback(configuration)
-    return ClusterAccess(configuration, _authorization_of(user, configuration), impersonation)
+    authorization = _authorization_of(user, configuration)
+    return ClusterAccess(configuration, authorization, impersonation, str(selected["cluster"]))
 
 
 def _normalize(fields: dict[str, Any], file: str) -> dict[str, Any]:

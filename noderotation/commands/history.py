@@ -8,7 +8,7 @@ from typing import Final
 import click
 
 from forecast.history.node_ages import known_nodes
-from forecast.history.selection import Filters, node_names, select_history, workload_names
+from forecast.history.selection import Filters, node_names, select_history, similar_workloads
 from hooks.history.model import Outcome
 from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
@@ -62,12 +62,11 @@ def command(
     if node:
         known = (name for age in known_nodes(archive, now) for name in node_names(age.node))
         require_name("--node", "Node or NodeClaim", node, known)
-    if workload:
-        moved = {each for record in archive.records for each in record.workloads}
-        # Only the form that the user has tried is suggested.
-        form = 0 if " " in workload else 1
-        require_name(
-            "--workload", "workload", workload, (workload_names(each)[form] for each in moved)
+    if workload and "/" not in workload:
+        raise click.BadParameter(
+            f"{workload[:253]!r} has no namespace. Write NAMESPACE/NAME."
+            f" {similar_workloads(archive, workload)}".strip(),
+            param_hint="--workload",
         )
 
     def default_since(until: datetime) -> datetime:

@@ -33,7 +33,7 @@ COMMANDS: Final = MappingProxyType(
         "status": "Show the rotations in progress, or why none starts.",
         "page": "Serve the forecast as a live web page on 127.0.0.1.",
         "history": "Show past rotations, failed attempts and expired nodes.",
-        "report": "Show whether any node was older than a limit.",
+        "report": "Show whether any node was too old, or still runs an image.",
         "rotate": "Request that nodes be rotated in the next windows.",
         "abort": "Roll back a rotation before the old node is drained.",
         "resume": "Restart rotations that noderotation halted after a failure.",

@@ -1,8 +1,9 @@
-"""Implement ``noderotation report``, which shows whether any node was older than a limit."""
+"""Implement ``noderotation report``, which shows whether any node was too old or still runs an image."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -12,7 +13,10 @@ import click
 from forecast.history.age_causes import current_blockers
 from forecast.history.age_report import AgeReport, build_age_report
 from forecast.history.archive import Archive
+from forecast.history.images import ImageQuestion
 from forecast.history.node_ages import Verdict
+from forecast.history.period import Period
+from forecast.wording import counted
 from hooks.history.model import BlockedBy
 from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
@@ -32,6 +36,17 @@ _FIRST_SYNC: Final = timedelta(minutes=10)
 _EXIT_STATUSES: Final[Mapping[Verdict | None, int]] = {Verdict.OVER: 1, Verdict.UNKNOWN: 3}
 
 
+def _parse_images(_: click.Context, _flag: click.Parameter, texts: Sequence[str]) -> list[str]:
+    # A value that cannot match any node, such as an unset shell variable, must not pass as "no node".
+    for text in texts:
+        if len(text.split()) != 1 or "," in text or "*" in text:
+            raise click.BadParameter(
+                f"{text[:200]!r} is not one image ID. Write a NodeClaim's status.imageID, such as"
+                " ami-0a1b2c3d, and repeat the flag for each image."
+            )
+    return list(dict.fromkeys(text.strip() for text in texts))
+
+
 @click.command(name="report", epilog=EPILOG)
 @duration_flag(
     "--max-age",
@@ -41,7 +56,20 @@ _EXIT_STATUSES: Final[Mapping[Verdict | None, int]] = {Verdict.OVER: 1, Verdict.
     problem="{!r} is less than one second. Write an age such as 21d.",
     help="The highest age that a node may reach, such as 21d. Without it, only the ages are shown.",
 )
-@history_flags("30 days before the end, or the start of the history if that is later")
+@click.option(
+    "--image",
+    "images",
+    metavar="ID",
+    multiple=True,
+    callback=_parse_images,
+    help="Show which nodes still run this machine image, or when the last one ended. Repeatable.",
+)
+@click.option(
+    "--cluster-name",
+    metavar="NAME",
+    help="The cluster's name, for the HTML and JSON output. A dump does not contain that name.",
+)
+@history_flags("the start of the history, and for the ages at most 30 days before the end")
 @output_flag(
     "text",
     "json",
@@ -49,21 +77,33 @@ _EXIT_STATUSES: Final[Mapping[Verdict | None, int]] = {Verdict.OVER: 1, Verdict.
     "html",
     description="The output format. html is a self-contained document.",
 )
-def command(*, source: Source, scope: Scope, limit: timedelta | None, output: str) -> None:
-    """Show how old each node became, and whether any node was older than a limit.
+def command(
+    *,
+    source: Source,
+    scope: Scope,
+    limit: timedelta | None,
+    images: list[str],
+    cluster_name: str | None,
+    output: str,
+) -> None:
+    """Show whether any node was older than a limit, or still runs an old machine image.
 
     The report covers the nodes that ended in the period and the nodes that are running, and states what
     the history cannot show. The command reads the given files. If you give no file, it reads your cluster.
 
-    The exit status is 1 if a node was older than --max-age. It is 3 if no known node was, but the history
-    is too incomplete to rule it out.
+    The exit status is 1 if a node was older than --max-age, or still runs an --image. It is 3 if no such
+    node is known, but the input is too incomplete to rule one out.
     """
     notes: list[str] = []
-    whole, now = read_archive(source, notes)
+    is_about_ages = limit is not None or not images
+    whole, now = read_archive(source, notes, needs_history=is_about_ages)
+    if cluster_name:
+        whole = replace(whole, origin=f"cluster {cluster_name} ({whole.origin})")
     archive = scope.narrow(whole)
-    period = scope.period(now, partial(_default_since, archive))
+    period = scope.period(now, partial(_default_since if is_about_ages else _beginning, archive))
 
-    if scope.since is None and period.until - period.since < _DEFAULT_PERIOD:
+    notes += _images_out_of_scope(whole, archive, images, period, now)
+    if is_about_ages and scope.since is None and period.until - period.since < _DEFAULT_PERIOD:
         notes.append("The period is shorter than 30d, because the complete history begins later.")
     if "NodePool" in archive.missing_kinds and not scope.pools:
         notes.append(
@@ -84,6 +124,7 @@ def command(*, source: Source, scope: Scope, limit: timedelta | None, output: st
         notes=notes,
         find_blockers=find_blockers,
         saved_by=saved_by(source) if is_guessed else None,
+        images=ImageQuestion(images, archive, period, now) if images else None,
     )
     _print(report, output, scope)
     if report.verdict in _EXIT_STATUSES:
@@ -97,6 +138,25 @@ def _default_since(archive: Archive, until: datetime) -> datetime:
     starts = [at for at in begins if at - begins[0] <= _FIRST_SYNC]
     starts += [each.pruned_before for each in inventories if each.pruned_before]
     return max([until - _DEFAULT_PERIOD, *(at for at in starts if at <= until)])
+
+
+def _beginning(archive: Archive, until: datetime) -> datetime:
+    """Return the start of a period that covers the whole history."""
+    ends = (record.times.ended_at for record in archive.records[:1])
+    return min([until, *ends, *(each.recording_since for each in archive.inventories.values())])
+
+
+def _images_out_of_scope(
+    whole: Archive, chosen: Archive, images: Sequence[str], period: Period, now: datetime
+) -> Iterator[str]:
+    """Yield a note if ``--pool`` or ``--until`` leaves out nodes that run one of the images now."""
+    count = sum(
+        claim.name not in chosen.fleet.claims or period.until < min(claim.created, now)
+        for claim in whole.fleet.claims.values()
+        if claim.revision.image in images
+    )
+    if count:
+        yield f"The image is still on {counted(count, 'node')} outside the chosen NodePools or period."
 
 
 def _blockers(
@@ -125,11 +185,14 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
     elif output == "csv":
         click.echo(report_csv(report).encode(), nl=False)
         gaps = (
-            each.message
-            for each in report.unknowns
-            if not each.routine or each.can_hide(report.limit)
+            each.message for each in report.unknowns if not each.routine or report.is_serious(each)
         )
-        for note in (report.answer, *gaps, *report.notes):
+        for note in (
+            *report.answers,
+            *(report.images.summary() if report.images else ()),
+            *gaps,
+            *report.notes,
+        ):
             print_note(printable(note))
     else:
         print_text(report_text(report, scope.screen()))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from datetime import datetime
 from typing import TypeVar
 
@@ -20,7 +20,9 @@ from noderotation.inputs.snapshot import SnapshotBuilder
 Parsed = TypeVar("Parsed")
 
 
-def parse_archive(documents: Iterable[Document], complete_kinds: Container[str] = ()) -> Archive:
+def parse_archive(
+    documents: Iterable[Document], origin: str, complete_kinds: Collection[str] = ()
+) -> Archive:
     """Parse Kubernetes objects into an :class:`Archive`.
 
     ``complete_kinds`` are the kinds of which ``documents`` is known to contain all objects, even if there
@@ -59,6 +61,8 @@ def parse_archive(documents: Iterable[Document], complete_kinds: Container[str] 
         observed=tuple(sorted(observed)),
         pools_created=created,
         missing_kinds=frozenset(k for k in wanted if k not in kinds and k not in complete_kinds),
+        complete_kinds=frozenset(complete_kinds),
+        origin=origin,
         newest=max(filter(None, times), default=None),
     )
 

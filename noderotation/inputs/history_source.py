@@ -18,7 +18,7 @@ from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
 from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.cluster_reading import gc_disabled
-from noderotation.inputs.documents import STDIN, Document, files_of
+from noderotation.inputs.documents import STDIN, Document, files_of, source_of
 from noderotation.inputs.source import Source
 
 if TYPE_CHECKING:
@@ -38,14 +38,20 @@ _KINDS: Final = {
 _HISTORY_KINDS: Final = frozenset({names.INVENTORY_KIND, names.RECORD_KIND})
 
 
-def read_archive(source: Source, notes: list[str]) -> tuple[Archive, datetime]:
+def read_archive(
+    source: Source, notes: list[str], *, needs_history: bool = True
+) -> tuple[Archive, datetime]:
     """Return the archive and the time that counts as now, and append any remarks to ``notes``.
 
-    Raise ClickException if reading fails, or if there is no history to read.
+    Raise ClickException if reading fails, or with ``needs_history`` if the cluster offers no history.
     """
     source.start()  # An invalid --at is reported before anything is read.
     with gc_disabled():
-        archive = _from_files(source, notes) if source.files else _from_cluster(source, notes)
+        archive = (
+            _from_files(source, notes)
+            if source.files
+            else _from_cluster(source, notes, needs_history=needs_history)
+        )
     now = source.start()
     # A dump shows nothing about the time after it was taken.
     if (newest := source.time_of_dump(archive.newest, now)) is not None:
@@ -68,7 +74,7 @@ def saved_by(source: Source) -> datetime:
 
 
 def _from_files(source: Source, notes: list[str]) -> Archive:
-    archive = parse_archive(source.documents(notes.append))
+    archive = parse_archive(source.documents(notes.append), ", ".join(map(source_of, source.files)))
     if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
         raise InputError(
             f"No {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
@@ -78,13 +84,17 @@ def _from_files(source: Source, notes: list[str]) -> Archive:
     return archive
 
 
-def _from_cluster(source: Source, notes: list[str]) -> Archive:
+def _from_cluster(source: Source, notes: list[str], *, needs_history: bool) -> Archive:
     complete: set[str] = set()
     with source.connect() as cluster:
-        return parse_archive(_list_all(cluster.connection, complete, notes), complete)
+        documents = _list_all(cluster.connection, complete, notes, needs_history=needs_history)
+        origin = filter(None, ("cluster", cluster.name, "at", cluster.connection.host))
+        return parse_archive(documents, " ".join(origin), complete)
 
 
-def _list_all(connection: Connection, complete: set[str], notes: list[str]) -> Iterator[Document]:
+def _list_all(
+    connection: Connection, complete: set[str], notes: list[str], *, needs_history: bool
+) -> Iterator[Document]:
     """Yield the objects of all kinds, and add each kind that could be listed to ``complete``."""
     for kind, resource in _KINDS.items():
         implied = {"kind": kind, "apiVersion": resource.api_version}
@@ -93,16 +103,17 @@ def _list_all(connection: Connection, complete: set[str], notes: list[str]) -> I
                 yield Document("the cluster", {**item, **implied})
             complete.add(kind)
         except NotServed as error:
-            if kind in _HISTORY_KINDS:
+            if needs_history and kind in _HISTORY_KINDS:
                 raise click.ClickException(
                     f"The cluster has no history, because the {kind} CRD is not installed. Apply"
                     " crds/rotationrecords.yaml, and noderotation records from then on."
                 ) from error
+            notes.append(f"The {kind} CRD is not installed.")
         except Refused as error:
             if error.status != HTTPStatus.FORBIDDEN:
                 raise
             denied = f"You do not have permission to list {resource.plural}."
-            if kind == names.RECORD_KIND:
+            if needs_history and kind == names.RECORD_KIND:
                 raise click.ClickException(
                     f"{denied} Ask for a ClusterRole that allows `list` on rotationrecords and"
                     f" nodeinventories in the API group {names.POLICY_GROUP}."

@@ -60,15 +60,12 @@ def _node_notes(fleet: Fleet) -> Iterator[str]:
             f"({join_first(without_node)}), so the forecast treats those nodes as not Ready. Export "
             "all Nodes together with the NodeClaims."
         )
-    claimed = {claim.node_name for claim in claims}
     without_claim = [
         node.name
-        for node in fleet.nodes.values()
-        if node.labels.get(names.NODEPOOL_LABEL) in fleet.node_pools
+        for node in fleet.nodes_without_claim()
+        if node.labels[names.NODEPOOL_LABEL] in fleet.node_pools
         and node.ready
         and not node.deleting
-        and node.name not in claimed
-        and node.owner_claim not in fleet.claims
     ]
     if without_claim:
         yield (

@@ -69,9 +69,13 @@ def inventory(
     return inventory_manifest(NodeInventory(of, ago(since), "nightly", tracked, **spec))
 
 
-def running(name: str, age: str, *, life: str = LIFE, **more: Any) -> Object:
+def running(
+    name: str, age: str, *, life: str = LIFE, image: str = "ami-new", **more: Any
+) -> Object:
     left = (span(life) - span(age)).total_seconds()
-    return node(name, f"{left:.0f}s", life=life, **more)
+    both = node(name, f"{left:.0f}s", life=life, **more)
+    both["items"][0]["status"]["imageID"] = image
+    return both
 
 
 def healthy(**spec: Any) -> list[Object]:

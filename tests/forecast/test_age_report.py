@@ -58,7 +58,8 @@ def test_a_clean_history_gets_a_plain_answer_without_caveats() -> None:
     assert result.stdout.splitlines() == [
         "No node was older than 21d. The oldest node, api-old, reached 18d.",
         "The report covers 3 nodes from 2026-10-03 00:00 to 2026-11-02 00:00 UTC: 2 ended, 1 running.",
-        "Rotated inside a maintenance window: 1 of 2 ended nodes (50 %). Others: 1 interrupted.",
+        "1 of 1 rotation started inside a maintenance window (100 %).",
+        "Nodes that ended without a rotation: 1 interrupted.",
         "",
         "Add --all to list all 3 nodes, or -o csv or -o html.",
     ]
@@ -83,6 +84,15 @@ def test_a_node_counts_once_and_only_rotations_in_a_window_count_towards_the_sha
     summary = found["summary"]
     assert (found["verdict"], summary["nodes"], summary["running"]) == ("within", 4, 1)
     assert (summary["rotatedInWindow"], summary["shareInWindow"]) == (1, 1 / 3)
+    assert (summary["rotated"], summary["shareOfRotationsInWindow"]) == (2, 1 / 2)
+
+
+def test_the_html_names_the_cluster_and_gives_each_cause_once() -> None:
+    blockers = [BlockedBy("Frozen", f"Until day {n % 2}") for n in range(6)]
+    old = (record(f"api-{n}", "Expired", age="22d", blocked_by=b) for n, b in enumerate(blockers))
+    html = run("report --max-age 21d -o html --cluster-name prod", *healthy(), *old).stdout
+    assert [html.count(text) for text in ("(Frozen)", "<p>6 nodes. ", "day 0", "day 1")] == [1] * 4
+    assert "report for cluster prod (standard input)</p>" in html
 
 
 def test_a_period_that_has_ended_shows_the_ages_at_its_end() -> None:

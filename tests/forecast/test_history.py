@@ -58,7 +58,9 @@ def test_the_summary_comes_first_and_what_went_wrong_before_the_rest() -> None:
 
 
 @pytest.mark.parametrize("width", [80, 100])
-@pytest.mark.parametrize("words", ["history", "report --max-age 21d", "report --since 200d"])
+@pytest.mark.parametrize(
+    "words", ["history", "report --max-age 21d", "report --since 200d", "report --image ami-new"]
+)
 def test_a_busy_night_fits_on_one_screen(
     words: str, width: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -158,6 +160,22 @@ def test_bad_flags_are_refused_with_advice(words: str, message: str) -> None:
     result = run(words, *NIGHT)
     assert (result.exit_code, result.stdout) == (2, "")
     assert message in result.stderr
+
+
+def test_a_workload_that_no_rotation_moved_is_a_valid_question() -> None:
+    result = run("history --workload shop/wbe", *NIGHT)
+    text = " ".join(result.stdout.split())
+    assert result.exit_code == 0
+    for part in ("no rotation that moved this workload", "that Karpenter moved", "'shop/web'"):
+        assert part in text
+
+
+def test_histories_that_begin_at_different_times_are_named() -> None:
+    objects = [inventory(since="5h"), inventory("batch", "2h"), record("api-a")]
+    assert (
+        "The history begins at 2026-11-01 22:00 UTC for NodePool batch, and at 2026-11-01 19:00 UTC"
+        " for NodePool api."
+    ) in said("history", *objects)
 
 
 def test_files_without_a_history_are_refused_with_the_command_that_saves_one() -> None:

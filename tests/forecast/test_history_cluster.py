@@ -154,6 +154,37 @@ def test_another_missing_permission_is_named_and_never_gives_a_clean_verdict(
     assert f"note: You do not have permission to list {plural}." in result.stdout
 
 
+@pytest.mark.parametrize(
+    ("refused", "more", "status", "words"),
+    [
+        ({}, [record("api-lost", "Failed")], 0, "api-lost, ended between"),
+        ({"nodeclaims": FORBIDDEN}, [], 3, "permission to list nodeclaims"),
+        ({"rotationrecords": FORBIDDEN}, [], 0, "permission to list rotationrecords"),
+        (
+            {"nodeinventories": NOT_SERVED},
+            [running("a", "9d", image="ami-old")],
+            1,
+            "not installed",
+        ),
+    ],
+)
+def test_the_clusters_nodeclaims_decide_whether_an_image_is_gone(
+    *,
+    refused: Mapping[str, Answer],
+    more: list[Object],
+    status: int,
+    words: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    refuse(monkeypatch, refused)
+    with serving([*healthy(), *more]) as server:
+        result = run(server, tmp_path, "report --image ami-old -o html")
+        assert f" at {server.url}</p>" in result.stdout
+    assert result.exit_code == status
+    assert words in result.stdout
+
+
 @pytest.mark.parametrize("by_hand", [False, True])
 def test_a_failed_verification_its_halt_and_the_resume_are_recorded(
     tmp_path: Path, *, by_hand: bool

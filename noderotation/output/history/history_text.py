@@ -78,9 +78,10 @@ def _summary(history: History) -> Iterator[str]:
     scope = ", ".join(filter(None, (*filters.pools, filters.workload, *filters.outcomes)))
     scope = f"{str(period).replace('from', 'From', 1)}{scope and f' ({scope})'}"
     if not records:
-        is_filtered = filters.workload or filters.outcomes
         nothing = "no node has a record" if history.incidents else "nothing is recorded"
-        yield f"{scope}: {'no record matches' if is_filtered else nothing}."
+        if filters.workload:
+            nothing = "the history has no rotation that moved this workload"
+        yield f"{scope}: {'no record matches' if filters.outcomes else nothing}."
         if history.earlier:
             last = history.earlier[-1].times.ended_at
             days = (period.until - last).days + 1

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from forecast.history.age_report import AgeReport, Row
+from forecast.history.images import ImageUse
 from forecast.history.incidents import PoolIncident
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
 from forecast.history.unknowns import Unknown
@@ -42,28 +43,50 @@ def report_json(report: AgeReport) -> dict[str, object]:
     ended = report.ended.total()
     return {
         "verdict": report.verdict,
-        "answer": report.answer,
+        "answer": " ".join(report.answers),
+        "source": report.origin,
         "since": report.period.since,
         "until": report.period.until,
         "maxAgeSeconds": report.limit,
         "nodePools": list(report.pools),
+        "images": [_image_json(use) for use in report.images.uses] if report.images else [],
         "summary": {
             "nodes": len(report.rows),
             "running": report.running,
             "ended": ended,
             "outcomes": dict(sorted(report.ended.items())),
+            "rotated": report.rotated,
             "rotatedInWindow": report.in_window,
+            "shareOfRotationsInWindow": report.in_window / report.rotated
+            if report.rotated
+            else None,
             "shareInWindow": report.in_window / ended if ended else None,
             "overLimit": report.verdicts[Verdict.OVER],
             "maybeOverLimit": report.verdicts[Verdict.UNKNOWN],
         },
         "gaps": [
-            {**unknown_json(each), "couldHideNodeOverLimit": each.can_hide(report.limit)}
+            {
+                **unknown_json(each),
+                "couldHideNodeOverLimit": each.can_hide(report.limit),
+                "couldHideImage": bool(report.images and each in report.images.doubts),
+            }
             for each in report.unknowns
         ],
         "incidents": [incident_json(each) for each in report.incidents],
         "notes": list(report.notes),
         "nodes": [{name: value(row) for name, value in NODE_FIELDS.items()} for row in report.rows],
+    }
+
+
+def _image_json(use: ImageUse) -> dict[str, object]:
+    return {
+        "imageID": use.image,
+        "state": use.state,
+        "running": len(use.running),
+        "lastNodeClaim": use.last and use.last.node.node_claim,
+        "lastEndedAt": use.last and use.last.ended_by,
+        "lastIsCertain": use.last and use.is_last_certain,
+        "similarImages": list(use.similar),
     }
 
 

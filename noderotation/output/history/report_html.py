@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from forecast.history.age_report import AgeReport
+from forecast.history.age_report import AgeReport, Row
 from forecast.history.node_ages import NOT_RECORDED, RUNNING
 from noderotation.output.history.report_text import unknown_sections
 from noderotation.output.layout import printable
@@ -22,7 +24,18 @@ def report_html(report: AgeReport) -> str:
     )
     return templates.get_template("report.html").render(
         report=report,
+        causes=_by_cause(report),
         period=report.period,
         sections=unknown_sections(report, everything=True),
         without_end={RUNNING, NOT_RECORDED},
     )
+
+
+def _by_cause(report: AgeReport) -> dict[str, dict[str, list[Row]]]:
+    """Return the findings by the summary of their cause, and then by its detail, with "" first."""
+    groups: dict[str, dict[str, list[Row]]] = {}
+    for row in report.findings:
+        if row.cause is not None:
+            details = groups.setdefault(row.cause.summary, defaultdict(list, {"": []}))
+            details[row.cause.detail].append(row)
+    return groups

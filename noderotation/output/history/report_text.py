@@ -13,19 +13,24 @@ from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
 
 _HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "ENDED")
-_OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE")
+_OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE", "IMAGE")
 _OLDEST_SHOWN: Final = 5
+_NEXT_STEP: Final = (
+    "`noderotation rotate --all-pools --image ID` replaces the nodes that have a RotationPolicy, and"
+    " `noderotation status` shows the progress."
+)
 
 
 def report_text(report: AgeReport, screen: Screen) -> str:
     """Return the answer, a summary, the nodes over the limit, and what the report cannot know."""
-    is_clean = report.limit is not None and not report.findings
-    sentences = [
-        f"{report.answer} {report.oldest}" if is_clean else report.answer,
-        *report.summary(),
-    ]
-    head = [line for text in sentences for line in screen.wrap(text, most=2)]
+    answers = report.answers
+    if report.limit is not None and not report.findings:
+        answers[-1] += f" {report.oldest}"
+    head = [line for text in answers for line in screen.wrap(text)]
+    head += [line for text in report.summary() for line in screen.wrap(text, most=3)]
     tail = screen.notes(report.notes, most=2)
+    if report.images and report.images.verdict is Verdict.OVER:
+        tail[:0] = screen.wrap(_NEXT_STEP)
     room = screen.room_after(head, tail)
     # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
     unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
@@ -41,18 +46,16 @@ def unknown_sections(
     report: AgeReport, *, everything: bool
 ) -> Iterator[tuple[str, Sequence[Unknown]]]:
     """Yield the headings of what is not known, each with its items. Routine gaps need ``everything``."""
-    serious = [each for each in report.unknowns if each.can_hide(report.limit)]
+    serious = [each for each in report.unknowns if report.is_serious(each)]
     harmless = [
         each for each in report.unknowns if each not in serious and (everything or not each.routine)
     ]
     if serious:
-        yield "Gaps that could hide a node over the limit", serious
+        kinds = ["over the limit"] * bool(report.limit) + ["with the image"] * bool(report.images)
+        yield f"Gaps that could hide a node {' or '.join(kinds)}", serious
     if harmless:
-        is_open = report.limit is None
-        yield (
-            "Gaps in the history" + ("" if is_open else " that hide no node over the limit"),
-            harmless,
-        )
+        remark = ", which do not change the verdict" if report.verdict else ""
+        yield f"Gaps in the history{remark}", harmless
 
 
 def _unknown_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
@@ -75,7 +78,7 @@ def _finding_lines(report: AgeReport, screen: Screen, room: int | None) -> list[
     ]
     if not entries:
         return []
-    lines, shown = explained_table(screen, _HEADER, entries, _OPTIONAL, room and room - 2)
+    lines, shown = explained_table(screen, _header(report), entries, _OPTIONAL, room and room - 2)
     if shown < len(entries):
         lines.append(
             f"... and {counted(len(entries) - shown, 'more node')}. Add --all to see them."
@@ -89,13 +92,26 @@ def _other_lines(report: AgeReport, screen: Screen, room: int | None) -> list[st
     if not rows or (room is not None and report.findings):
         return []
     if room is not None:
-        rows = rows[: max(min(_OLDEST_SHOWN, room - 3), 0) if report.limit is None else 0]
-    lines = screen.table(_HEADER, (_cells(row, report) for row in rows), _OPTIONAL) if rows else []
+        rows = rows[: max(min(_OLDEST_SHOWN, room - 3), 0) if report.verdict is None else 0]
+    lines = (
+        screen.table(_header(report), (_cells(row, report) for row in rows), _OPTIONAL)
+        if rows
+        else []
+    )
     if room is not None and len(rows) < len(report.rows):
         lines.append(
             f"Add --all to list all {counted(len(report.rows), 'node')}, or -o csv or -o html."
         )
-    return ["", *(["Within the limit:"] if report.findings else []), *lines]
+    return [
+        "",
+        *(["Other nodes:" if report.images else "Within the limit:"] if report.findings else []),
+        *lines,
+    ]
+
+
+def _header(report: AgeReport) -> Sequence[str]:
+    has_several = report.images and len(report.images.uses) > 1
+    return (*_HEADER, "IMAGE") if has_several else _HEADER
 
 
 def _cells(row: Row, report: AgeReport) -> Sequence[str]:
@@ -107,4 +123,5 @@ def _cells(row: Row, report: AgeReport) -> Sequence[str]:
         age.age_text,
         age.state + ("" if age.governed else ", no policy"),
         "" if age.state in {RUNNING, NOT_RECORDED} else report.period.minute(age.ended_by),
-    )
+        age.node.image_id,
+    )[: len(_header(report))]
