@@ -35,6 +35,7 @@ COMMANDS: Final = MappingProxyType(
         "history": "Show past rotations, failed attempts and expired nodes.",
         "report": "Show whether any node was too old, or still runs an image.",
         "rotate": "Request that nodes be rotated in the next windows.",
+        "pause": "Pause rotations for a time, or end a pause.",
         "abort": "Roll back a rotation before the old node is drained.",
         "resume": "Restart rotations that noderotation halted after a failure.",
         "sweep": "Remove noderotation's annotations and Pods when you uninstall.",

@@ -5,6 +5,7 @@ The command only removes annotations from the NodePool. The hook server sees the
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Final
 
 import click
@@ -15,8 +16,10 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
@@ -24,6 +27,7 @@ from hooks.values import value_class
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
+from noderotation.output.pause import describe_end
 
 _CANARY_NOTE: Final = (
     "If the current node image and template are still untested, noderotation first rotates a single "
@@ -44,6 +48,8 @@ class Resumption:
     """The old NodeClaims of the rotations whose pending verification is dropped."""
     pending: tuple[str, ...] = ()
     """The old NodeClaims of the rotations whose verification continues."""
+    freeze: ParsedTime = None
+    """The end of a user's pause that is in effect."""
 
 
 @click.command(name="resume")
@@ -120,6 +126,7 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         annotations=tuple(sorted(key for key in (*keys, *skipped) if key in present)),
         skipped=tuple(skipped.values()),
         pending=() if skipped else tuple(pending.values()),
+        freeze=pool.freeze if is_frozen(pool, datetime.now(UTC)) else None,
     )
 
 
@@ -151,6 +158,11 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
     ]
     if resumption.annotations:
         lines.append(_CANARY_NOTE)
-    else:
+    if resumption.freeze is not None:
+        lines.append(
+            f"A user has paused the NodePool {describe_end(resumption.freeze)}. To end that pause, run"
+            f" `noderotation pause {pool} --cancel`."
+        )
+    elif not resumption.annotations:
         lines.append(f"If no rotation starts, `noderotation status {pool}` shows why.")
     return "\n".join(lines)

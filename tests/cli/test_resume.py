@@ -35,7 +35,7 @@ PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}
 COOLING_DOWN = {LANE_3: to_annotation(Move("api-3", THEN))}
 PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
 LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="api-5"))}
-UNRELATED = {**ours(freeze="2027-01-01T00:00:00Z"), "example.com/team": "shop"}
+UNRELATED = {**ours(freeze="2021-01-01T00:00:00Z"), "example.com/team": "shop"}
 CAUSE = (
     "Rotations were halted. After NodeClaim api-1 was rotated, these workloads did not recover:"
     " Deployment shop/web. The new image is ami-bad, and the last good image is ami-good."

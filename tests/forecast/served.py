@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from click.testing import CliRunner
+from click.testing import CliRunner, Result
 
 from noderotation.commands.main import group
 from simulator.cluster.httpapi.server import ApiServer
@@ -27,9 +27,13 @@ def serving(objects: Iterable[Object]) -> Iterator[ApiServer]:
         yield server
 
 
+def invoke_on(server: ApiServer, folder: Path, words: str) -> Result:
+    flags = ["--kubeconfig", kubeconfig(folder, server.url, {})]
+    return CliRunner().invoke(group, [*words.split(), *flags], catch_exceptions=False)
+
+
 def run_on(server: ApiServer, folder: Path, words: str) -> str:
     """Return the output of a command that reads the cluster at NOW."""
-    flags = ["--at", at("0s"), "--kubeconfig", kubeconfig(folder, server.url, {})]
-    done = CliRunner().invoke(group, [*words.split(), *flags], catch_exceptions=False)
+    done = invoke_on(server, folder, f"{words} --at {at('0s')}")
     assert done.stdout, done.stderr
     return done.stdout

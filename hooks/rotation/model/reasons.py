@@ -96,8 +96,7 @@ class Reason(StrEnum):
         "Frozen", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.SENTENCE,
         warns=False, intended=True, timed=True, harm=None, event=None,
         meaning=f"the NodePool's {names.FREEZE} annotation pauses rotations",
-        advice=f"Remove the annotation {names.FREEZE} from the NodePool, or set the annotation to an earlier"
-            " time.",
+        advice="To end the pause early, run `noderotation pause POOL --cancel`.",
     )
     OUTSIDE_WINDOW = Traits(
         "OutsideWindow", Topic.POOL, OnDelete.STOP, Delay.NONE, Detail.SENTENCE,

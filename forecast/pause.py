@@ -1,0 +1,76 @@
+"""Work out what a freeze does not stop, and which nodes it leaves to expire."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+
+from forecast.model.fleet import Fleet
+from forecast.model.plan import initial_states_of
+from forecast.model.simulated_node import Assumptions
+from forecast.model.simulation import simulate
+from hooks.rotation.checks.guards import is_frozen
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.schedule import deadline
+from hooks.values import value_class
+
+
+@value_class
+class PauseEffects:
+    """What happens to the existing nodes of frozen NodePools. Expiries are in the order of their times."""
+
+    expiring: Sequence[Claim]
+    draining: Sequence[Claim]
+    waiting: Sequence[Claim]
+    """The nodes whose rotation has started, but has not deleted them yet."""
+    drifted: Sequence[Claim]
+    """The Drifted nodes that no NodePool disruption budget keeps from Karpenter at all times."""
+    expiring_later: Sequence[Claim] | None = None
+    """The nodes that expire after the freeze and because of it, or None if that is not known."""
+
+
+def pause_effects(
+    frozen: Mapping[str, Pool], claims: Iterable[Claim], now: datetime
+) -> PauseEffects:
+    """Return the effects that follow from the NodePools and NodeClaims alone."""
+    own = sorted(
+        (c for c in claims if c.pool in frozen), key=lambda c: (deadline(c) or now, c.name)
+    )
+    live = [claim for claim in own if not claim.deleting]
+    return PauseEffects(
+        expiring=[c for c in live if _expires_frozen(c, frozen[c.pool])],
+        draining=[c for c in own if c.deleting],
+        waiting=[
+            c for c in live if any(n.is_rotating(c.name, c.uid) for n in frozen[c.pool].lanes)
+        ],
+        drifted=[c for c in live if c.drifted and not frozen[c.pool].drift_is_held],
+    )
+
+
+def expiring_later(fleet: Fleet, frozen: Mapping[str, Pool], now: datetime) -> list[Claim]:
+    """Return the existing nodes that outlive the freeze, and are rotated in time only without it."""
+    expiries = {
+        claim.name: at
+        for claim in fleet.claims.values()
+        if claim.pool in frozen and (at := deadline(claim))
+        if not _expires_frozen(claim, frozen[claim.pool])
+    }
+    ends = (pool.freeze for pool in frozen.values() if isinstance(pool.freeze, datetime))
+    assumed = Assumptions(span=max(ends, default=now) - now + Assumptions().span)
+
+    def missed(pools: Mapping[str, Pool]) -> set[str]:
+        states = initial_states_of(replace(fleet, node_pools={**fleet.node_pools, **pools}), now)
+        nodes = (node for each in simulate(states, now, assumed).values() for node in each)
+        return {node.claim.name for node in nodes if node.missed} & expiries.keys()
+
+    lost = missed(frozen) if expiries else set()
+    if lost:
+        lost -= missed({name: replace(pool, freeze=None) for name, pool in frozen.items()})
+    return [fleet.claims[name] for name in sorted(lost, key=lambda name: (expiries[name], name))]
+
+
+def _expires_frozen(claim: Claim, pool: Pool) -> bool:
+    expiry = deadline(claim)
+    return expiry is not None and is_frozen(pool, expiry)

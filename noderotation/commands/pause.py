@@ -1,0 +1,144 @@
+"""Implement ``noderotation pause``, which sets or removes the freeze annotation of NodePools."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+import click
+
+from forecast.pause import PauseEffects, expiring_later, pause_effects
+from hooks import names
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.parsing import parse_named
+from hooks.cluster.responses import Json
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.checks.guards import is_frozen
+from hooks.rotation.model.durations import format_timestamp
+from hooks.values import value_class
+from noderotation.console import to_json
+from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
+from noderotation.flags.shared import cluster_flags, grouped
+from noderotation.flags.values import SECOND, duration_flag
+from noderotation.inputs.access import Access
+from noderotation.inputs.cluster_reading import read_all_pools
+from noderotation.inputs.listing import REQUIRED_KINDS, Listing
+from noderotation.inputs.times import parse_at_flag
+from noderotation.output.layout import Block, fit_to_screen, screen_lines
+from noderotation.output.pause import FreezeChange, change_sentences, effect_blocks, pause_json
+
+
+@value_class
+class _Request:
+    now: datetime
+    until: datetime | None
+    """The end of the pause, or None to cancel it."""
+    shorten: bool
+    dry_run: bool
+
+
+def _parse_request(
+    *, span: timedelta | None, cancel: bool, shorten: bool, dry_run: bool
+) -> _Request:
+    if span is None and not cancel:
+        raise click.UsageError(
+            "Say how long to pause, such as --for 2h, or end a pause with --cancel."
+        )
+    if span is not None and cancel:
+        raise click.UsageError("--for starts a pause and --cancel ends one. Remove one of the two.")
+    now = parse_at_flag(None)
+    until = None if span is None else (now + span).replace(microsecond=0)
+    return _Request(now, until, shorten, dry_run)
+
+
+@click.command(name="pause")
+@pool_choice_flags
+@duration_flag("--for", "span", least=SECOND, help="How long to pause, such as 2h or 10d.")
+@click.option("--cancel", is_flag=True, help="End the pause now, whoever has set it.")
+@click.option("--shorten", is_flag=True, help="Also replace an existing pause that lasts longer.")
+@click.option("--dry-run", is_flag=True, help="Show the effects, and change nothing.")
+@click.option("--all", "everything", is_flag=True, help="Print every row, instead of one screen.")
+@grouped("request", _parse_request)
+@cluster_flags
+def command(
+    *,
+    pool: str | None,
+    all_pools: bool,
+    request: _Request,
+    everything: bool,
+    access: Access,
+    output: str,
+) -> None:
+    """Pause the rotations in the NodePool POOL, and list the nodes that will expire meanwhile.
+
+    The command sets the NodePool's annotation noderotation.io/freeze. Until the pause ends, noderotation
+    starts no rotation and deletes no old node. Drains in progress continue, and so do Karpenter's own expiry,
+    drift and consolidation.
+    """
+    require_pool_choice(pool, all_pools=all_pools)
+    notes: list[str] = []
+    with access.connect() as cluster:
+        changes = _write(cluster, pool, request)
+        blocks: list[Block] = [*change_sentences(changes, request.until, dry_run=request.dry_run)]
+        head = screen_lines(blocks)
+        if output == "text":
+            # The forecast of a large cluster takes a while, and the user needs the confirmation now.
+            click.echo("\n".join(head))
+        effects = _forecast(cluster, changes, request.now, notes) if request.until else None
+    if output == "json":
+        click.echo(
+            to_json({"dryRun": request.dry_run, **pause_json(changes, effects), "notes": notes})
+        )
+        return
+    if request.until is None:
+        blocks.append(
+            "`noderotation status` shows when the next rotation starts, or what blocks it."
+        )
+    else:
+        blocks += [*effect_blocks(effects), *(f"note: {note}" for note in notes)]
+        if not request.dry_run:
+            blocks.append(
+                f"To end the pause early: `noderotation pause {pool or '--all-pools'} --cancel`"
+            )
+    click.echo(
+        "\n".join(screen_lines(blocks if everything else fit_to_screen(blocks))[len(head) :])
+    )
+
+
+def _write(cluster: AdminClient, only: str | None, request: _Request) -> list[FreezeChange]:
+    """Change the freeze of one NodePool, or of all. A freeze that lasts longer is kept by default."""
+    changes: dict[str, FreezeChange] = {}
+
+    def annotations(nodepool: Json) -> dict[str, str | None]:
+        pool, until = parse_named(parse_nodepool, "NodePool", nodepool), request.until
+        keeps = until is not None and not request.shorten and is_frozen(pool, until)
+        before = pool.freeze if is_frozen(pool, request.now) else None
+        changes[pool.name] = FreezeChange(pool if keeps else replace(pool, freeze=until), before)
+        if keeps or request.dry_run:
+            return {}
+        return {names.FREEZE: format_timestamp(until) if until else None}
+
+    pools = (
+        sorted(p["metadata"]["name"] for p in cluster.list_nodepools()) if only is None else [only]
+    )
+    if not pools:
+        raise click.ClickException("The cluster has no NodePool. Check the kubeconfig's context.")
+    change_pools(pools, lambda name: cluster.annotate_nodepool(name, annotations))
+    return list(changes.values())
+
+
+def _forecast(
+    cluster: AdminClient, changes: Sequence[FreezeChange], now: datetime, notes: list[str]
+) -> PauseEffects | None:
+    """Return as much of the pause's effects as can be found out, and append a note about the rest."""
+    frozen, effects = {each.pool.name: each.pool for each in changes}, None
+    try:
+        claims = (parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims())
+        effects = pause_effects(frozen, claims, now)
+        fleet = read_all_pools(Listing(cluster.connection, notes, REQUIRED_KINDS)).fleet
+        return replace(effects, expiring_later=expiring_later(fleet, frozen, now))
+    except Exception as error:  # noqa: BLE001 - the pause is set, so the command must not look failed
+        when = "during" if effects is None else "after"
+        notes.append(f"Cannot tell which nodes will expire {when} the pause: {error}")
+        return effects

@@ -1,0 +1,44 @@
+"""The commands of the guide to holidays and incidents do what the guide says."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from noderotation.commands.main import group
+from noderotation.inputs.forecast_source import read_snapshot
+from noderotation.inputs.source import Source
+from tests.docs.pages import ROOT
+from tests.forecast.dumps import EXAMPLE, dump
+from tests.forecast.served import invoke_on, serving
+
+PAGE = (ROOT / "docs" / "holidays.md").read_text()
+PAUSE, CANCEL, PLAN = re.findall(r"```sh\nnoderotation (.*)\n```", PAGE)
+CLUSTER = Source((str(EXAMPLE),))
+
+
+def test_the_pause_prints_what_is_shown_and_can_be_cancelled(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now = read_snapshot(CLUSTER)[0].newest
+    monkeypatch.setattr("noderotation.commands.pause.parse_at_flag", lambda _: now)
+    with serving(each.value for each in CLUSTER.documents(print)) as server:
+        printed = invoke_on(server, tmp_path, PAUSE).stdout
+        assert f"```\n{printed}```" in PAGE
+        assert invoke_on(server, tmp_path, CANCEL).stdout.startswith("Ended the pause of")
+
+
+def test_no_node_is_rotated_in_the_holiday(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (policy,) = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
+    start, end = re.findall(r'"(2026-.*?)"', policy)
+    monkeypatch.chdir(tmp_path)
+    Path("dump.json").write_text(dump(*(each.value for each in CLUSTER.documents(print))))
+    Path("holiday.yaml").write_text(policy)
+    plan = json.loads(CliRunner().invoke(group, [*PLAN.split(), "-o", "json"]).stdout)
+    starts = [each["start"] for each in plan["rotations"] if each["nodePool"] == "shop"]
+    assert min(starts) < start < end < max(starts)
+    assert [at for at in starts if start <= at < end] == []
