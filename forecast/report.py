@@ -147,8 +147,7 @@ def build_report(
     if untested:
         text = (
             "The plan has too many nodes to test policy changes for these NodePools: "
-            f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for, or run"
-            " `noderotation suggest`."
+            f"{', '.join(sorted(pool for _, pool in untested))}. Use a shorter --for."
         )
         notes.append(Note(text))
     risks = find_pod_risks(cluster.fleet, forecast, comparison)

@@ -16,7 +16,7 @@ from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.policy import OnLastChance, Safety
 from hooks.rotation.model.reason_traits import Delay, Detail
-from hooks.rotation.model.reasons import ASK_SUGGEST, TRAITS, Reason
+from hooks.rotation.model.reasons import MORE_TIME, TRAITS, Reason
 
 WINDOWS_FULL: Final = "WindowsFull"
 NO_WINDOW: Final = "NoWindow"
@@ -30,11 +30,11 @@ EXPLANATIONS: Final = MappingProxyType(
     {
         WINDOWS_FULL: (
             "more nodes are due for rotation than fit into the maintenance windows",
-            ASK_SUGGEST,
+            MORE_TIME,
         ),
         NO_WINDOW: (
             "no maintenance window opens early enough before the node expires",
-            ASK_SUGGEST,
+            MORE_TIME,
         ),
         DUE_TOO_LATE: (
             "the node does not become due for rotation before it expires",
@@ -42,7 +42,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         ATTEMPTS_FAILED: (
             "failed rotation attempts use up the time in the maintenance windows",
-            ASK_SUGGEST,
+            MORE_TIME,
         ),
         NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
         OVERDUE: (
@@ -54,7 +54,7 @@ EXPLANATIONS: Final = MappingProxyType(
         ),
         KARPENTER_ALONE: (
             "no RotationPolicy applies to the NodePool",
-            "Run `noderotation suggest` to get a RotationPolicy for the NodePool.",
+            "Give the NodePool a RotationPolicy. `noderotation suggest` shows which nodes one can save.",
         ),
     }
     | {

@@ -188,15 +188,9 @@ def _advise(nodes: Sequence[SimulatedNode], policy: Policy, remedies: Sequence[R
         if cause is None or best is None:
             continue
         if best.change == own_recreate_policy(policy).description:
-            advice = (
-                f"{best.change[0].upper()}{best.change[1:]}. `noderotation suggest` prints one."
-            )
+            advice = f"{best.change[0].upper()}{best.change[1:]}."
         else:
             advice = f'In RotationPolicy "{policy.name}", {best.change}.'
-        if best.after:
-            advice += (
-                " To save more nodes, run `noderotation suggest`, which combines several changes."
-            )
         node.cause = replace(cause, advice=advice)
 
 

@@ -8,22 +8,22 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from fractions import Fraction
 from math import ceil
-from typing import Final
+from typing import Final, Literal
 
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
+from forecast.model.policy_changes import own_recreate_policy
+from forecast.model.simulated_node import Assumptions
+from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import DEFAULT_POLICY, Policy, Window
-from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
+from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Window
 from hooks.rotation.policy.findings import fatal_findings
-from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.schedule import compute_schedule, duration_or_none
+from hooks.rotation.policy.governance import Governance, resolve_governance
+from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import could_surge
-from hooks.rotation.policy.windows import DAY
 from hooks.rotation.successor.nodepool_limits import (
     instance_capacity,
     limits_blocking_successor,
@@ -48,6 +48,18 @@ class Request:
     provisioning: timedelta | None = None
     drain: timedelta | None = None
     span: timedelta | None = None
+    pools: Collection[str] = ()
+    """The NodePools to write policies for. If this is empty, all NodePools get one."""
+    skipped_pools: Collection[str] = ()
+
+    @property
+    def assumed(self) -> Assumptions:
+        """The assumptions under which the suggested policies are compared with the existing ones."""
+        return Assumptions(provisioning=self.provisioning, drain=self.drain)
+
+    def includes(self, pool: str) -> bool:
+        """Return whether the user wants a policy for the NodePool."""
+        return pool not in self.skipped_pools and (not self.pools or pool in self.pools)
 
 
 @value_class
@@ -55,21 +67,53 @@ class Needs:
     """What one NodePool needs so that its nodes are rotated."""
 
     pool: Pool
+    governance: Governance
+    """Which policy applies to the NodePool today."""
     changed: Pool
-    """The NodePool with the ``expireAfter`` and the limits that it needs."""
-    base: Policy
-    """The mildest policy for the NodePool, without a name and a selector."""
-    chances: int
-    """The best ``minRotationChances`` for the NodePool, or 0 if the NodePool cannot be rotated."""
-    job_time: timedelta
-    """The expected duration of the longest Job with do-not-disrupt, or zero if there is no such Job."""
-    current: Policy | None
-    """The policy that applies to the NodePool today."""
+    """The NodePool with the limits and the disruption budget that it needs."""
+    policy: Policy | None
+    """The settings for the NodePool, under the name and the selector of its current policy."""
+    job_time: timedelta = ZERO
+    """The expected duration of the longest Job for which the policy is to close nodes ahead."""
+    drifted: int = 0
+    """The number of nodes that Karpenter has marked as Drifted."""
+    left_out: Literal["skipped", "builtIn", "shortLived", "worse"] | None = None
+    """Why the NodePool stays as it is, with its current policy or without one."""
+    harm: str = ""
+    """What the changes would have caused, if the NodePool is left out because they are worse."""
+    drift_harm: str = ""
+    """What ``rotateDrifted`` would have caused, if it was withdrawn."""
 
     @property
-    def needs_longer_life(self) -> bool:
-        """Whether no policy suits the NodePool until its ``expireAfter`` has been raised."""
-        return self.changed.expire_after != self.pool.expire_after
+    def current(self) -> Policy | None:
+        """The valid policy that applies to the NodePool today."""
+        return self.governance.policy
+
+    @property
+    def is_skipped(self) -> bool:
+        """Whether the user has left the NodePool out."""
+        return self.left_out == "skipped"
+
+    @property
+    def is_changed(self) -> bool:
+        """Whether the NodePool or its settings differ from today's."""
+        return self.policy != self.current or self.changed != self.pool
+
+    @property
+    def takes_over_drift(self) -> bool:
+        """Whether the NodePool gets the disruption budget that leaves its drifted nodes to noderotation."""
+        return self.changed.drift_is_held and not self.pool.drift_is_held
+
+    def withdrawn(self, harm: str) -> Needs:
+        """Return the needs without the handling of drift, or else without any change."""
+        if self.policy is None or not self.takes_over_drift:
+            kept = replace(self, changed=self.pool, policy=self.current, job_time=ZERO)
+            return replace(kept, left_out="worse", harm=harm)
+        policy = replace(
+            self.policy, rotate_drifted=(self.current or DEFAULT_POLICY).rotate_drifted
+        )
+        pool = replace(self.changed, drift_is_held=False)
+        return replace(self, policy=policy, changed=pool, drift_harm=harm)
 
 
 def is_suggested(name: str) -> bool:
@@ -77,25 +121,45 @@ def is_suggested(name: str) -> bool:
     return _OWN_NAME.fullmatch(name) is not None
 
 
-def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime) -> Needs:
-    """Return the mildest policy for the NodePool, and the NodePool as that policy needs it to be."""
-    obs = without_surge_usage(fleet.observation(pool, now))
-    is_full = _exceeded_limits(fleet, obs, recreate=False) and not could_surge(obs.pool)
-    recreate = (
-        pool.static
-        or pool.name in request.recreate
-        or bool(is_full and not _exceeded_limits(fleet, obs, recreate=True))
-    )
-    current = resolve_governance(fleet.policies, pool.labels).policy
-    base = _base_policy(current, request, now, recreate=recreate)
-    if base.is_auto or not suits(base, pool, now):
-        base = replace(base, age_threshold=None, by_calendar=True)
-    changed = replace(pool, limits={**pool.limits, **_raised_limits(fleet, obs, recreate=recreate)})
-    if not _best_chances(base, pool, now):
-        changed = replace(changed, expire_after=_sufficient_lifetime(base, pool, now))
-    chances = 0 if pool.built_in else _best_chances(base, changed, now)
-    job_time = longest_protected_job(fleet, obs)
-    return Needs(pool, changed if chances else pool, base, chances, job_time, current)
+def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime, *, is_fine: bool) -> Needs:
+    """Return the mildest policy for the NodePool, and the NodePool as that policy needs it to be.
+
+    ``is_fine`` says that the NodePool's current policy rotates all nodes in time and without force.
+    """
+    governance = resolve_governance(fleet.policies, pool.labels)
+    current, obs = governance.policy, without_surge_usage(fleet.observation(pool, now))
+    drifted = sum(claim.drifted and not claim.deleting for claim in obs.claims)
+    as_is = Needs(pool, governance, pool, current, drifted=drifted)
+    if not request.includes(pool.name):
+        return replace(as_is, left_out="skipped")
+    if pool.built_in:
+        return replace(as_is, left_out="builtIn")
+    policy = _with_flags(current or _first_policy(fleet, governance), request)
+    if pool.name in request.recreate or (not policy.may_forgo_successor and _is_full(fleet, obs)):
+        policy = own_recreate_policy(policy).policy
+    if not (current and current.windows == policy.windows and is_usable(policy, pool, now)):
+        if (fitted := _fitted(policy, pool, now)) is None:
+            return replace(as_is, left_out="shortLived")
+        policy = fitted
+    limits = _raised_limits(fleet, obs, recreate=policy.recreate)
+    changed = replace(pool, limits={**pool.limits, **limits})
+    is_active = not (fleet.suspended or policy.suspend or policy.dry_run)
+    has_room = len(disruption_of(fleet, pool.name).budgets) < MAX_BUDGETS
+    if drifted and is_active and has_room and not pool.drift_is_held:
+        policy, changed = replace(policy, rotate_drifted=True), replace(changed, drift_is_held=True)
+    keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS
+    job_time = ZERO if keeps_jobs else longest_protected_job(fleet, obs)
+    return replace(as_is, changed=changed, policy=policy, job_time=job_time)
+
+
+def disruption_of(fleet: Fleet, pool: str) -> Disruption:
+    """Return the NodePool's ``spec.disruption``, with Karpenter's defaults applied."""
+    return fleet.disruptions.get(pool) or parse_disruption(None)
+
+
+def is_usable(policy: Policy, pool: Pool, now: datetime) -> bool:
+    """Return whether the policy has no fatal finding for the NodePool."""
+    return not fatal_findings(policy, pool, compute_schedule(policy, pool, now))
 
 
 def suits(policy: Policy, pool: Pool, now: datetime) -> bool:
@@ -113,59 +177,49 @@ def suits(policy: Policy, pool: Pool, now: datetime) -> bool:
 def rotates_too_often(policy: Policy, pool: Pool, now: datetime) -> bool:
     """Return whether ``ageThreshold: calendar`` makes nodes due in the first window after their creation."""
     schedule = compute_schedule(policy, pool, now)
-    return schedule.expire_after is not None and schedule.windows_in_life <= policy.chances
+    expires = schedule.expire_after is not None
+    return policy.by_calendar and expires and schedule.windows_in_life <= policy.chances
 
 
-def _best_chances(base: Policy, pool: Pool, now: datetime) -> int:
-    keeps_age = base.age_threshold is not None
-    if suits(base, pool, now) and (keeps_age or not rotates_too_often(base, pool, now)):
-        return base.chances
-    return 1 if suits(replace(base, chances=1), pool, now) else 0
+def _first_policy(fleet: Fleet, governance: Governance) -> Policy:
+    """Return the settings for a NodePool without a valid policy. Policies that conflict pass on theirs."""
+    tied = [p for p in fleet.policies if isinstance(p, Policy) and p.name in governance.names]
+    if not tied:
+        return replace(DEFAULT_POLICY, by_calendar=True)
+    exclusions = tuple(dict.fromkeys(each for policy in tied for each in policy.exclusions))
+    return replace(tied[0], name="", exclusions=exclusions)
 
 
-def _base_policy(
-    current: Policy | None, request: Request, now: datetime, *, recreate: bool
-) -> Policy:
-    """Return the settings of ``current`` that express the user's choices, and the defaults for the rest."""
-    kept = current or DEFAULT_POLICY
-    if is_suggested(kept.name):
-        # These estimates already include the margin.
-        kept = replace(kept, provisioning_estimate=None, drain_estimate=None)
-    opens = kept.windows and all(window.days for window in kept.windows)
-    provisioning = request.provisioning or kept.provisioning_estimate
-    timeout = max(kept.ready_timeout, 2 * (provisioning or ZERO))
+def _with_flags(policy: Policy, request: Request) -> Policy:
+    own = tuple(window for window in policy.windows if window.days)
+    timeout = 2 * (request.provisioning or ZERO)
     return replace(
-        kept,
-        name="",
-        selector=Selector(),
-        uid="",
-        generation=0,
-        windows=kept.windows
-        if opens and request.window is None
-        else (request.window or DEFAULT_WINDOW,),
-        exclusions=tuple(each for each in kept.exclusions if each.end > now),
-        chances=DEFAULT_POLICY.chances,
-        rotate_ahead=False,
-        recreate=recreate,
-        parallelism=1,
-        fallback=False,
-        cooldown_after=max(kept.cooldown_after, DEFAULT_POLICY.cooldown_after),
-        ready_timeout=timeout,
-        retry_backoff=max(kept.retry_backoff, timeout),
-        provisioning_estimate=provisioning,
-        drain_estimate=request.drain or kept.drain_estimate,
-        safety=replace(kept.safety, enforce=True),
-        pre_pull=None if recreate else kept.pre_pull,
+        policy,
+        windows=(request.window,) if request.window else own or (DEFAULT_WINDOW,),
+        ready_timeout=max(policy.ready_timeout, timeout),
+        retry_backoff=max(policy.retry_backoff, timeout),
+        provisioning_estimate=request.provisioning or policy.provisioning_estimate,
+        drain_estimate=request.drain or policy.drain_estimate,
     )
 
 
-def _sufficient_lifetime(base: Policy, pool: Pool, now: datetime) -> timedelta:
-    schedule = compute_schedule(base, pool, now)
-    needed = ceil((schedule.window_lead + schedule.period + schedule.max_rotation_time) / DAY) * DAY
-    if not pool.auto_mode:
-        return needed
-    grace = duration_or_none(pool.termination_grace_period) or ZERO
-    return min(needed, AUTO_MODE_MAX_LIFETIME - grace)
+def _fitted(policy: Policy, pool: Pool, now: datetime) -> Policy | None:
+    """Return the policy with as many of its chances as the nodes' life allows, or None if it allows none."""
+    calendar = replace(policy, age_threshold=None, by_calendar=True)
+    for each in (policy, *(replace(calendar, chances=n) for n in range(policy.chances, 1, -1))):
+        if suits(each, pool, now) and not rotates_too_often(each, pool, now):
+            return each
+    weakest = replace(calendar, chances=1)
+    return weakest if suits(weakest, pool, now) else None
+
+
+def _is_full(fleet: Fleet, obs: Observation) -> bool:
+    """Return whether the NodePool can get a new node only in the place of an old one."""
+    return obs.pool.static or bool(
+        _exceeded_limits(fleet, obs, recreate=False)
+        and not could_surge(obs.pool)
+        and not _exceeded_limits(fleet, obs, recreate=True)
+    )
 
 
 def _exceeded_limits(fleet: Fleet, obs: Observation, *, recreate: bool) -> set[str]:

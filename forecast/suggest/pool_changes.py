@@ -9,12 +9,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from forecast.suggest.needs import GIB, Needs
+from forecast.model.fleet import Fleet
+from forecast.suggest.needs import GIB, Needs, disruption_of
 from forecast.suggest.selectors import POLICY_LABEL
-from hooks.rotation.model.durations import ZERO, format_manifest_duration
-from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.codes import Code
+from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.quantity import format_quantity
-from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, duration_or_none
+from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
 from hooks.values import value_class
 
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
@@ -35,6 +36,8 @@ class PoolChange:
     """Whether the change alters the template, so that Karpenter replaces the existing nodes."""
     label: str = ""
     """The argument of ``kubectl label``, if the change concerns only a label."""
+    fixes: Code | None = None
+    """The finding that ``check`` reports until this optional change is made."""
 
     @property
     def command(self) -> str:
@@ -49,25 +52,28 @@ class PoolChange:
         )
 
 
-def pool_changes(needs: Sequence[Needs], changed: Sequence[Pool]) -> list[PoolChange]:
+def pool_changes(needs: Sequence[Needs], changed: Fleet) -> list[PoolChange]:
     """Return the changes that turn each NodePool into its counterpart in ``changed``, and optional ones.
 
     The changes are in the order in which to make them. A label comes after the change that it relies on.
     """
     alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
-    for each, new in zip(needs, changed, strict=True):
-        for change in _changes_of(each, new):
-            alike[change.command].append((change, new.name))
+    for each in (each for each in needs if not each.left_out):
+        for change in _changes_of(each, changed):
+            alike[change.command].append((change, each.pool.name))
     merged = [replace(same[0][0], pools=tuple(name for _, name in same)) for same in alike.values()]
-    return sorted(merged, key=lambda change: (not change.required, bool(change.label)))
+    return sorted(
+        merged, key=lambda change: (not change.required, bool(change.label), change.purpose)
+    )
 
 
-def _changes_of(needs: Needs, new: Pool) -> Iterator[PoolChange]:
-    old = needs.pool
-    if needs.needs_longer_life:
-        lifetime = format_manifest_duration(duration_or_none(new.expire_after) or ZERO)
-        purpose = "because expireAfter is too short for these hours"
-        yield PoolChange(purpose, _template(expireAfter=lifetime), drifts=True)
+def _changes_of(needs: Needs, changed: Fleet) -> Iterator[PoolChange]:
+    old, new = needs.pool, changed.node_pools[needs.pool.name]
+    if needs.takes_over_drift:
+        # A merge patch replaces the whole list.
+        budgets = list(disruption_of(changed, new.name).budgets)
+        purpose = "so that Karpenter leaves drifted nodes to noderotation"
+        yield PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
     limits = {
         name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
         for name, amount in new.limits.items()
@@ -80,13 +86,9 @@ def _changes_of(needs: Needs, new: Pool) -> Iterator[PoolChange]:
         yield PoolChange(
             "so that the right policy selects the NodePool",
             {"metadata": {"labels": {POLICY_LABEL: value}}},
-            label=f"{POLICY_LABEL}-" if value is None else f"{POLICY_LABEL}={value}",
+            label=f"{POLICY_LABEL}={value}",
         )
-    if needs.chances and old.termination_grace_period is None:
+    if old.termination_grace_period is None:
         purpose = f"to end a blocked drain by force after {_GRACE}"
-        patch = _template(terminationGracePeriod=_GRACE)
-        yield PoolChange(purpose, patch, required=False, drifts=True)
-
-
-def _template(**fields: str) -> Mapping[str, object]:
-    return {"spec": {"template": {"spec": fields}}}
+        patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
+        yield PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)

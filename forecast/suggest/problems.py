@@ -10,16 +10,16 @@ from forecast.model import causes
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
-from forecast.suggest.needs import Needs
+from forecast.suggest.needs import Needs, Request
 from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.values import value_class
 
-Outcome: TypeAlias = Literal["notRotated", "expires", "atRisk", "forced"]
-_ORDER: Final[Sequence[Outcome]] = ("notRotated", "expires", "atRisk", "forced")
-MORE_HOURS: Final = (
-    "To test whether more hours suffice, run this again with other --days, --start, --end."
-)
+Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
+_ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
+MORE_HOURS: Final = "More hours may save more nodes. Try other --days, --start and --end."
 _TIMING: Final = SHORT_OF_TIME | {causes.ATTEMPTS_FAILED, Reason.JOB_RUNNING}
 
 
@@ -29,7 +29,8 @@ class Problem:
 
     outcome: Outcome
     """``atRisk`` means that the nodes expire only in the pessimistic forecast. ``forced`` means that they are
-    drained on their last chance in spite of a risk to their Pods."""
+    drained on their last chance in spite of a risk to their Pods. ``unchanged`` means that the NodePool keeps
+    its current policy in spite of the user's flags."""
     pool: str
     code: str
     meaning: str
@@ -37,21 +38,26 @@ class Problem:
     nodes: Sequence[SimulatedNode] = ()
 
 
-def find_problems(needs: Sequence[Needs], expected: Results, slow: Results) -> list[Problem]:
+def find_problems(
+    needs: Sequence[Needs], expected: Results, slow: Results, request: Request
+) -> list[Problem]:
     """Return the problems in the usual and in the pessimistic forecast, with the most serious first."""
     problems: list[Problem] = []
-    for each in needs:
+    for each in (each for each in needs if not each.is_skipped):
         name = each.pool.name
-        if not each.chances:
-            problems.append(_not_rotated(each))
+        problems += _left_out(each, request)
+        if each.pool.built_in:
             continue
-        late = [(node.cause.code, node) for node in expected.get(name, ()) if node.cause]
+        late = [(n.cause.code, n) for n in expected.get(name, ()) if n.cause and n.missed]
         problems += _grouped("expires", name, late)
         codes, names = {code for code, _ in late}, {node.claim.name for _, node in late}
         at_risk = (
             (node.cause.code, node)
             for node in slow.get(name, ())
-            if node.cause and node.cause.code not in codes and node.claim.name not in names
+            if node.missed
+            and node.cause
+            and node.cause.code not in codes
+            and node.claim.name not in names
         )
         problems += _grouped("atRisk", name, at_risk)
         forced = (
@@ -74,10 +80,21 @@ def _grouped(
         yield Problem(outcome, pool, code, causes.meaning(code), advice, same)
 
 
-def _not_rotated(needs: Needs) -> Problem:
-    if needs.pool.built_in:
+def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
+    pool, current = needs.pool, needs.current
+    has_new_hours = current and request.window and current.windows != (request.window,)
+    is_refused = has_new_hours or (current and pool.name in request.recreate)
+    outcome: Outcome = "unchanged" if is_refused else "notRotated"
+    if needs.left_out == "builtIn":
         meaning = "the NodePool is built into EKS Auto Mode"
         advice = "Create your own NodePool for these Pods, with the same nodeClassRef."
-        return Problem("notRotated", needs.pool.name, ObjectCode.BUILT_IN_NODEPOOL, meaning, advice)
-    meaning = "no possible expireAfter is long enough for these hours"
-    return Problem("notRotated", needs.pool.name, Code.A_NON_POSITIVE, meaning, MORE_HOURS)
+        yield Problem("notRotated", pool.name, ObjectCode.BUILT_IN_NODEPOOL, meaning, advice)
+    elif needs.left_out == "shortLived":
+        life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
+        meaning = f"with expireAfter: {life}, nodes would expire between two windows"
+        advice = "Allow more hours, or accept this with --skip-pool."
+        yield Problem(outcome, pool.name, Code.A_NON_POSITIVE, meaning, advice)
+    elif needs.left_out == "worse" and (is_refused or current is None):
+        change = "your flags" if is_refused else "a policy"
+        meaning = f"with {change}, {needs.harm}"
+        yield Problem(outcome, pool.name, "WorseThanToday", meaning, MORE_HOURS)

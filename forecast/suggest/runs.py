@@ -6,18 +6,24 @@ short-lived nodes drop out of the simulation of NodePools whose nodes live much 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from datetime import timedelta
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 from math import ceil
-from typing import Final
+from typing import Final, TypeAlias
 
-from forecast.model.remedies import linked_groups
-from forecast.model.simulation import InitialPoolState
+from forecast.model.remedies import Results, linked_groups, with_policy
+from forecast.model.simulated_node import Assumptions, SimulatedNode
+from forecast.model.simulation import InitialPoolState, simulate
 from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import DAY
 
+Policies: TypeAlias = Mapping[str, Policy]
+
+SHORTEST_SPAN: Final = 31 * DAY
+"""This covers the default period of `noderotation plan`, and Karpenter's default ``expireAfter``."""
 _LONGEST_SPAN: Final = 1100 * DAY
 _EXPIRIES_PER_RUN: Final = 300
 """The number of node lifetimes in one simulation from which short-lived NodePools drop out."""
@@ -49,6 +55,46 @@ def plan_runs(
             length = max(affordable, default=spans[0])
             yield Run(remaining, length, covered)
             remaining, covered = [s for s in remaining if _full_life(s) > length], length
+
+
+class Forecaster:
+    """Simulates the runs under varying policies, and remembers the results."""
+
+    def __init__(self, runs: Sequence[Run], now: datetime, assumed: Assumptions) -> None:
+        self._runs, self._now, self._assumed = runs, now, assumed
+        self._cache: dict[object, Results] = {}
+
+    def forecast(self, policies: Policies) -> Results:
+        """Return the simulated nodes of all NodePools under ``policies``, which are keyed by name."""
+        nodes: dict[str, list[SimulatedNode]] = {}
+        for run in self._runs:
+            for name, later in self._simulate(run, policies).items():
+                earlier = [node for node in nodes.get(name, ()) if not self._is_for(run, node)]
+                nodes[name] = earlier + later
+        return nodes
+
+    def _simulate(self, run: Run, policies: Policies) -> Results:
+        key = run, tuple(policies.get(policy_name(state)) for state in run.states)
+        if key not in self._cache:
+            states = [
+                with_policy(s, policies[policy_name(s)]) if policy_name(s) in policies else s
+                for s in run.states
+            ]
+            results = simulate(states, self._now, replace(self._assumed, span=run.span))
+            self._cache[key] = {
+                name: [node for node in nodes if self._is_for(run, node)]
+                for name, nodes in results.items()
+            }
+        return self._cache[key]
+
+    def _is_for(self, run: Run, node: SimulatedNode) -> bool:
+        """Return whether the node lives beyond the period that the runs before ``run`` cover."""
+        return not run.covered or node.deadline is None or node.deadline >= self._now + run.covered
+
+
+def policy_name(state: InitialPoolState) -> str:
+    """Return the name of the NodePool's policy."""
+    return state.governance.names[0]
 
 
 def _full_life(state: InitialPoolState) -> timedelta:

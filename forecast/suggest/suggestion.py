@@ -5,30 +5,28 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Final
 
 from forecast.check_report import PoolSchedule, Row, build_check_report
-from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING
+from forecast.nodepool_budgets import DRIFT_BUDGET
 from forecast.snapshot import Snapshot
+from forecast.suggest.comparison import (
+    PoolForecast,
+    forecast_pools,
+    with_karpenter_alone,
+    withdrawals,
+)
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
-from forecast.suggest.needs import Needs, Request, needs_of
+from forecast.suggest.needs import Needs, Request, disruption_of, needs_of
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
-from forecast.suggest.runs import plan_runs
-from forecast.suggest.tuning import Tuner, pessimistic
+from forecast.suggest.runs import SHORTEST_SPAN
+from forecast.suggest.tuning import pessimistic, tune
+from forecast.wording import counted, roughly
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
-from hooks.rotation.policy.windows import DAY
 from hooks.values import value_class
-
-_SHORTEST_SPAN: Final = 31 * DAY
-"""This covers the default period of `noderotation plan`, and Karpenter's default ``expireAfter``."""
-_SHORTEST_SLOW_SPAN: Final = 10 * DAY
 
 
 @value_class
@@ -49,11 +47,17 @@ class Suggestion:
     notes: Sequence[str]
     savings: Mapping[str, str]
     """The advice for each NodePool whose nodes expire just before one more window, by NodePool name."""
+    expiring_today: int
+    """The number of nodes that expire in the NodePools of ``drafts`` if nothing is changed."""
+    drift: Sequence[str]
+    """Sentences that say who replaces the drifted nodes, and why."""
+    is_strengthened: bool
+    """Whether a setting was changed for the sake of the pessimistic forecast."""
 
     @property
     def span(self) -> timedelta:
         """The period that the forecast covers for all NodePools."""
-        return min(self.spans.values(), default=_SHORTEST_SPAN)
+        return min(self.spans.values(), default=SHORTEST_SPAN)
 
     @property
     def expiring(self) -> int:
@@ -62,102 +66,154 @@ class Suggestion:
 
     @property
     def is_bad(self) -> bool:
-        """Whether a node will expire, a NodePool gets no policy, or ``check`` has a fatal finding."""
-        fatal = any(row.finding.severity == "fatal" for row in self.findings)
-        return fatal or any(each.outcome in {"expires", "notRotated"} for each in self.problems)
+        """Whether a node will expire, a NodePool has to be left out, or ``check`` has a fatal finding."""
+        rows = (row for row in self.findings if not row.pool or self.request.includes(row.pool))
+        fatal = any(row.finding.severity == "fatal" for row in rows)
+        return fatal or any(each.outcome not in {"atRisk", "forced"} for each in self.problems)
 
 
 def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
-    """Return the mildest policies for the cluster that the forecast finds to work.
+    """Return the mildest policies that the forecast finds to work, and to be no worse than the current ones.
 
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many rotations to simulate.
     """
-    fleet = cluster.fleet
-    needs = [needs_of(fleet, pool, request, now) for pool in fleet.pools()]
-    drafts = draft_policies(needs, fleet.policies, now)
-    pools, mildest = changed_pools(needs, drafts), {d.policy.name: d.policy for d in drafts}
-    others = tuple(policy for policy in fleet.policies if policy.name not in mildest)
-    applied = (*others, *mildest.values())
-    changed = replace(
-        fleet, policies=applied, node_pools={p.name: p for p in pools}, suspended=False
-    )
-    states, slow = initial_states_of(changed, now), pessimistic(mildest.values())
-    tuner = Tuner(list(plan_runs(states, _SHORTEST_SLOW_SPAN, request.span)), now, slow)
-    every_form = [*fleet.pools(), *pools]
-    tuned = tuner.tune(mildest, {name: _governed(applied, name, every_form) for name in mildest})
-    runs = list(plan_runs(states, _SHORTEST_SPAN, request.span))
-    expected = Tuner(runs, now, Assumptions()).forecast(tuned)
-    inputs = replace(
-        cluster.inputs, policies=(*others, *tuned.values()), pools=tuple(pools), policy_warnings=()
-    )
-    drafts = [replace(draft, policy=tuned[draft.policy.name]) for draft in drafts]
-    checked = build_check_report(inputs, now)
+    fleet, active = cluster.fleet, cluster.as_if_active().fleet
+    today = forecast_pools(active, now, request)
+    fine = {name for name, forecast in today.items() if forecast.is_fine}
+    mildest = [needs_of(fleet, p, request, now, is_fine=p.name in fine) for p in fleet.pools()]
+    slow = pessimistic(mildest, request)
+    # Each round withdraws a change, so the last possible proposal is to change nothing.
+    while True:
+        needs, slow_nodes = tune(fleet, mildest, now, slow, request.span)
+        drafts = draft_policies(needs, fleet.policies, now)
+        drafts = [d for d in drafts if not all(each.is_skipped for each in d.members)]
+        applied, after = _applied(cluster, needs, drafts), today
+        if any(each.is_changed for each in needs):
+            after = forecast_pools(applied.as_if_active().fleet, now, request)
+        before = with_karpenter_alone(today, after, fleet, request)
+        harms = dict(withdrawals(needs, before, after))
+        if not harms and active.policies != fleet.policies:
+            # The other NodePools must not be worse off while a policy stays suspended, either.
+            old, new = (forecast_pools(each, now, request) for each in (fleet, applied.fleet))
+            harms = dict(withdrawals(needs, before | old, new))
+        if not harms:
+            break
+        mildest = [e.withdrawn(harms[e.pool.name]) if e.pool.name in harms else e for e in mildest]
+    checked = build_check_report(applied.inputs, now)
+    chosen = [each for each in needs if not each.is_skipped]
+    spans = {name: each.span for name, each in after.items() if request.includes(name)}
     return Suggestion(
         now,
         request,
         drafts,
-        pool_changes(needs, pools),
-        find_problems(needs, expected, tuner.forecast(tuned)),
+        pool_changes(needs, applied.fleet),
+        find_problems(needs, {name: e.nodes for name, e in after.items()}, slow_nodes, request),
         checked.rows,
         slow,
-        {state.obs.pool.name: run.span for run in runs for state in run.states},
+        spans,
         [
-            *_policy_notes(drafts, others, fleet.pools(), suspended=fleet.suspended),
-            *_pool_notes([each for each in needs if each.chances], request),
-            *(note.text for note in cluster.inputs.notes if note.topic != "ignored objects"),
+            *_policy_notes(drafts, suspended=fleet.suspended),
+            *_pool_notes(needs, request),
+            *(
+                note.text
+                for note in checked.notes
+                if note.topic not in {"ignored objects", "no policy"}
+            ),
         ],
-        _savings(checked.figures),
+        _savings([each for each in checked.figures if each.pool in spans]),
+        sum(before[name].expiries(span) for name, span in spans.items()),
+        list(_describe_drift([each for each in chosen if each.drifted], after, now)),
+        needs != mildest,
     )
 
 
-def _governed(
-    policies: tuple[Policy | InvalidPolicy, ...], name: str, pools: Sequence[Pool]
-) -> list[Pool]:
-    return [pool for pool in pools if name in resolve_governance(policies, pool.labels).names]
+def _applied(cluster: Snapshot, needs: Sequence[Needs], drafts: Sequence[Draft]) -> Snapshot:
+    """Return the cluster after the required changes to NodePools, and ``kubectl apply`` of the policies."""
+    printed = {draft.policy.name: draft.policy for draft in drafts}
+    by_name = {policy.name: policy for policy in cluster.fleet.policies} | printed
+    policies = tuple(by_name[name] for name in sorted(by_name))
+    pools = {pool.name: pool for pool in changed_pools(needs, drafts)}
+    disruptions = {name: disruption_of(cluster.fleet, name) for name in pools}
+    for name in (each.pool.name for each in needs if each.takes_over_drift):
+        budgets = (*disruptions[name].budgets, dict(DRIFT_BUDGET))
+        disruptions[name] = replace(disruptions[name], budgets=budgets)
+    inputs = replace(
+        cluster.inputs,
+        policies=policies,
+        pools=tuple(pools.values()),
+        disruptions=tuple(disruptions.values()),
+        policy_warnings=tuple(w for w in cluster.inputs.policy_warnings if w[0] not in printed),
+    )
+    fleet = replace(cluster.fleet, policies=policies, node_pools=pools, disruptions=disruptions)
+    return replace(cluster, fleet=fleet, inputs=inputs)
 
 
-def _policy_notes(
-    drafts: Sequence[Draft],
-    others: tuple[Policy | InvalidPolicy, ...],
-    pools: Sequence[Pool],
-    *,
-    suspended: bool,
+def _describe_drift(
+    needs: Sequence[Needs], after: Mapping[str, PoolForecast], now: datetime
 ) -> Iterator[str]:
-    members = {each.pool.name for draft in drafts for each in draft.members}
-    overridden = {
-        name
-        for pool in pools
-        if pool.name in members
-        for name in resolve_governance(others, pool.labels).names
-    }
-    if overridden:
-        yield f"These policies take precedence over RotationPolicy {_listed(overridden)}."
+    if taken := {
+        e.pool.name: e.drifted for e in needs if e.takes_over_drift and e.pool.name in after
+    }:
+        ends = [end for name in taken for end in after[name].drift_ends]
+        pace = (
+            f" Rotating {len(ends)} of them takes about {roughly(max(ends) - now)}." if ends else ""
+        )
+        yield (
+            f"Karpenter would replace {counted(sum(taken.values()), 'drifted node')} outside your"
+            f" windows. rotateDrifted and the NodePool disruption budget below move that into your"
+            f" windows.{pace}"
+        )
+    for each in (each for each in needs if each.policy and not each.takes_over_drift):
+        nodes = f"{counted(each.drifted, 'drifted node')} of {each.pool.name}"
+        if not each.pool.drift_is_held:
+            text = f"Karpenter may replace {nodes} outside your windows."
+            if each.drift_harm and not each.left_out:
+                text += f" If drift waited for your windows (rotateDrifted), {each.drift_harm}."
+            yield text
+        elif each.policy and not each.policy.rotate_drifted:
+            yield (
+                f"A NodePool disruption budget keeps Karpenter from replacing {nodes}. To replace"
+                " drifted nodes in your next windows, set rotateDrifted: true."
+            )
+
+
+def _policy_notes(drafts: Sequence[Draft], *, suspended: bool) -> Iterator[str]:
+    for draft in (draft for draft in drafts if draft.origin is None):
+        for names in sorted({each.governance.names for each in draft.members} - {()}):
+            yield (
+                f"Policy {draft.policy.name} overrides the conflicting policies {' and '.join(names)}."
+                " It has the settings of the first valid one, and the exclusions of all."
+                if names[1:]
+                else f"Policy {draft.policy.name} overrides the invalid policy {names[0]}, and has none of"
+                f" its windows, exclusions or other settings. To keep them, fix it and run this again."
+            )
     if suspended or any(draft.policy.suspend or draft.policy.dry_run for draft in drafts):
         yield "Your suspension or dry run stays in effect. The test assumes that you end it."
-    for policy in (draft.policy for draft in drafts if draft.policy.recreate):
+    for policy in (
+        draft.policy for draft in drafts if draft.policy.recreate and not draft.replaced
+    ):
         operators = {each.operator for each in policy.selector.match_expressions}
         if not policy.selector.match_labels and "In" not in operators:
             yield f"Policy {policy.name} also selects future NodePools without labels."
 
 
 def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
+    new = [(each, each.policy) for each in needs if each.policy and not each.left_out]
     topics = {
+        "Left out as you asked, and not counted: {}.": [e for e in needs if e.is_skipped],
         "Nodes of {} never expire, so they are not rotated unless ageThreshold is a duration.": [
-            e for e in needs if e.pool.expire_after is None and e.base.age_threshold is None
+            e for e, policy in new if e.pool.expire_after is None and policy.age_threshold is None
         ],
-        "The spec.limits of {} allow no extra node. To avoid Recreate, raise them and run this again.": [
+        "The spec.limits of {} allow no extra node, so Pods wait for each new node (Recreate). To avoid"
+        " that, raise the limits and run this again.": [
             e
-            for e in needs
-            if e.base.recreate and not e.pool.static and e.pool.name not in request.recreate
+            for e, policy in new
+            if policy.recreate
+            and not (e.pool.static or e.pool.name in request.recreate)
+            and not (e.current and e.current.recreate)
         ],
         "If {} cannot get an extra node, its nodes will expire. In that case, use --recreate.": [
-            e
-            for e in needs
-            if not e.base.recreate
-            and (allows_only_reserved_capacity(e.pool) or (e.current and e.current.recreate))
-        ],
-        "In {}, workloadChecks changes from Warn to Enforce.": [
-            e for e in needs if e.current and not e.current.safety.enforce
+            e for e, policy in new if not policy.recreate and allows_only_reserved_capacity(e.pool)
         ],
     }
     for text, affected in topics.items():

@@ -12,23 +12,26 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from math import ceil
-from typing import Final, TypeAlias
+from typing import Final
 
-from forecast.model.remedies import Results, with_policy
+from forecast.model.fleet import Fleet
+from forecast.model.plan import initial_states_of
+from forecast.model.remedies import Results
 from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.model.simulation import InitialPoolState, simulate
-from forecast.suggest.needs import rotates_too_often, suits
-from forecast.suggest.runs import Run
+from forecast.suggest.drafts import Draft, group_by_policy
+from forecast.suggest.needs import Needs, Request, is_suggested, rotates_too_often, suits
+from forecast.suggest.runs import SHORTEST_SPAN, Forecaster, Policies, Run, plan_runs, policy_name
+from forecast.suggest.selectors import POLICY_LABEL
 from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Jobs, Policy
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.values import value_class
 
-Policies: TypeAlias = Mapping[str, Policy]
-
+_SHORTEST_SLOW_SPAN: Final = timedelta(days=10)
 SLOWDOWN: Final = 1.5
 """How many times as long as usual each provisioning and each drain takes in the pessimistic forecast."""
 FAILURE_RATE: Final = 0.05
@@ -42,7 +45,9 @@ class _Scope:
     """The facts that limit how far one policy can be changed."""
 
     pools: Sequence[Pool]
-    """The NodePools to which the policy applies, before or after the changes to the NodePools."""
+    """The NodePools to which the policy applies."""
+    origin: Policy
+    """The user's existing policy, or the defaults."""
     size: int
     """The number of nodes in the largest of those NodePools."""
     slow: Assumptions
@@ -50,15 +55,18 @@ class _Scope:
 
 
 def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
+    if policy.rotate_ahead:
+        return policy
     # rotateAhead starts just in time for the policy's estimates, so they have to include the margin.
+    # Estimates that the user has written into a policy stay.
     drain, graces = scope.slow.drain, (p.termination_grace_period for p in scope.pools)
     fits = all(drain and drain <= grace for grace in filter(None, map(duration_or_none, graces)))
-    return replace(
-        policy,
-        rotate_ahead=True,
-        provisioning_estimate=min(scope.slow.surge_time(policy), policy.ready_timeout),
-        drain_estimate=drain if fits else policy.drain_estimate,
-    )
+    if fits and scope.origin.drain_estimate is None:
+        policy = replace(policy, drain_estimate=drain)
+    if scope.origin.provisioning_estimate is None:
+        estimate = min(scope.slow.surge_time(policy), policy.ready_timeout)
+        policy = replace(policy, provisioning_estimate=estimate)
+    return replace(policy, rotate_ahead=True)
 
 
 def _parallelism(lanes: int, policy: Policy, scope: _Scope) -> Policy:
@@ -89,6 +97,7 @@ def _cooldown(minutes: int, policy: Policy, _: _Scope) -> Policy:
 
 _STEPS: Final[Sequence[Callable[[Policy, _Scope], Policy]]] = (
     _rotate_ahead,
+    partial(_chances, 2),
     partial(_closed_nodes, 25),
     partial(_parallelism, 2),
     partial(_chances, 3),
@@ -103,41 +112,71 @@ _STEPS: Final[Sequence[Callable[[Policy, _Scope], Policy]]] = (
 )
 
 
-def pessimistic(policies: Iterable[Policy]) -> Assumptions:
+def pessimistic(needs: Iterable[Needs], request: Request) -> Assumptions:
     """Return assumptions under which rotations are slower than the policies expect, and some fail."""
-    usual, provisioning, drain = Assumptions(), timedelta(), timedelta()
-    for policy in policies:
-        provisioning = max(provisioning, usual.surge_time(policy))
-        drain = max(drain, usual.drain_time(policy, None))
-    provisioning, drain = (ceil(t * SLOWDOWN / _MINUTE) * _MINUTE for t in (provisioning, drain))
+    usual, provisioning, drain = request.assumed, timedelta(), timedelta()
+    for policy in (each.policy for each in needs if each.policy and not each.left_out):
+        # The estimates that an earlier run wrote already include the margin.
+        plain = DEFAULT_POLICY if is_suggested(policy.name) and policy.rotate_ahead else policy
+        provisioning = max(
+            provisioning, usual.surge_time(policy), usual.surge_time(plain) * SLOWDOWN
+        )
+        drain = max(drain, usual.drain_time(policy, None), usual.drain_time(plain, None) * SLOWDOWN)
+    provisioning, drain = (ceil(time / _MINUTE) * _MINUTE for time in (provisioning, drain))
     return Assumptions(
         provisioning=provisioning, drain=drain, failure_rate=FAILURE_RATE, quick=True
     )
 
 
-class Tuner:
-    """Simulates the NodePools under varying policies, and finds the mildest policies that work."""
+def tune(
+    fleet: Fleet, needs: Sequence[Needs], now: datetime, slow: Assumptions, span: timedelta | None
+) -> tuple[list[Needs], Results]:
+    """Return the needs with the settings that save nodes, and the pessimistic forecast for those settings."""
+    free = group_by_policy([each for each in needs if not each.left_out])
+    fixed = group_by_policy([each for each in needs if each.left_out])
+    # Names and selectors depend on the result, so each group has provisional ones.
+    groups = {str(index): group for index, group in enumerate((*free, *fixed))}
+    policies = {name: _provisional(name, group) for name, group in groups.items()}
+    pools = {each.pool.name: replace(each.changed, labels={}) for each in needs}
+    scopes = {}
+    for name, group in groups.items():
+        pools |= {pool: replace(pools[pool], labels={POLICY_LABEL: name}) for pool in group.names}
+        if not group.members[0].left_out:
+            size = max(len(fleet.claims_of(pool)) for pool in group.names)
+            members = [each.changed for each in group.members]
+            scopes[name] = _Scope(members, group.origin or DEFAULT_POLICY, size, slow, now)
+    fleet = replace(fleet, policies=tuple(policies.values()), node_pools=pools, suspended=False)
+    excludes = any(each.end > now for group in free for each in group.policy.exclusions)
+    shortest = SHORTEST_SPAN if excludes else _SHORTEST_SLOW_SPAN
+    tuner = _Tuner(list(plan_runs(initial_states_of(fleet, now), shortest, span)), now, slow)
+    tuned = tuner.tune(policies, scopes)
+    settings = {pool: _restored(tuned[n], g.policy) for n, g in groups.items() for pool in g.names}
+    return [replace(e, policy=settings.get(e.pool.name)) for e in needs], tuner.forecast(tuned)
 
-    def __init__(self, runs: Sequence[Run], now: datetime, assumed: Assumptions) -> None:
-        self._runs, self._now, self._assumed = runs, now, assumed
-        self._cache: dict[object, Results] = {}
 
-    def forecast(self, policies: Policies) -> Results:
-        """Return the simulated nodes of all NodePools under ``policies``, which are keyed by name."""
-        nodes: dict[str, list[SimulatedNode]] = {}
-        for run in self._runs:
-            for name, later in self._simulate(run, policies).items():
-                earlier = [node for node in nodes.get(name, ()) if not self._is_for(run, node)]
-                nodes[name] = earlier + later
-        return nodes
+def _provisional(name: str, group: Draft) -> Policy:
+    longest = max(each.job_time for each in group.members)
+    return replace(
+        group.policy,
+        name=name,
+        selector=Selector(((POLICY_LABEL, name),)),
+        suspend=False,
+        dry_run=False,
+        jobs=Jobs(close_before=longest) if longest else group.policy.jobs,
+    )
 
-    def tune(self, policies: Policies, pools: Mapping[str, Sequence[Pool]]) -> Policies:
-        """Return the policies with the settings that save nodes. ``pools`` is keyed by policy name."""
-        states = [state for run in self._runs for state in run.states]
-        scopes = {}
-        for name in policies:
-            size = max((len(s.lives) for s in states if _name_of(s) == name), default=0)
-            scopes[name] = _Scope(pools[name], size, self._assumed, self._now)
+
+def _restored(tuned: Policy, own: Policy) -> Policy:
+    return replace(
+        tuned, name=own.name, selector=own.selector, suspend=own.suspend, dry_run=own.dry_run
+    )
+
+
+class _Tuner(Forecaster):
+    """Finds the mildest policies that work."""
+
+    def tune(self, policies: Policies, scopes: Mapping[str, _Scope]) -> Policies:
+        """Return the policies with the settings that save nodes. Only policies with a scope are changed."""
         # To save time, a setting is tried only on the NodePools that have late nodes. The other NodePools
         # are simulated again at the end, and cause another round if they have late nodes by then.
         tried: set[Run] = set()
@@ -154,7 +193,8 @@ class Tuner:
     ) -> Policies:
         for step in _STEPS:
             for names, own in self._competing(runs, policies):
-                trial = {**policies, **{name: step(policies[name], scopes[name]) for name in names}}
+                stronger = {n: step(policies[n], scopes[n]) for n in names if n in scopes}
+                trial = {**policies, **stronger}
                 before, after = self._harm(own, policies), self._harm(own, trial)
                 helps = any(after[pool] <= n * (1 - _LEAST_GAIN) for pool, n in before.items())
                 if helps and after.total() < before.total():
@@ -172,7 +212,7 @@ class Tuner:
         sets: list[tuple[set[str], list[Run]]] = []
         for run in runs:
             harm, own = self._harm([run], policies), [run]
-            names = {_name_of(state) for state in run.states if harm[state.obs.pool.name]}
+            names = {policy_name(state) for state in run.states if harm[state.obs.pool.name]}
             for other in [other for other in sets if names & other[0]]:
                 sets.remove(other)
                 names, own = names | other[0], other[1] + own
@@ -184,35 +224,11 @@ class Tuner:
         harm, now = Counter[str](), self._now
         for run in runs:
             results = self._simulate(run, policies)
-            for state in (state for state in run.states if _name_of(state) in policies):
-                windows, name = policies[_name_of(state)].windows, state.obs.pool.name
+            for state in run.states:
+                windows, name = policies[policy_name(state)].windows, state.obs.pool.name
                 opens = now if open_occurrence(windows, now) else next_opening(windows, now) or now
                 harm[name] += sum(_avoidable_harm(node, opens) for node in results[name])
         return +harm
-
-    def _simulate(self, run: Run, policies: Policies) -> Results:
-        key = run, tuple(policies.get(_name_of(state)) for state in run.states)
-        if key not in self._cache:
-            states = [
-                with_policy(s, replace(policies[_name_of(s)], suspend=False, dry_run=False))
-                if _name_of(s) in policies
-                else s
-                for s in run.states
-            ]
-            results = simulate(states, self._now, replace(self._assumed, span=run.span))
-            self._cache[key] = {
-                name: [node for node in nodes if self._is_for(run, node)]
-                for name, nodes in results.items()
-            }
-        return self._cache[key]
-
-    def _is_for(self, run: Run, node: SimulatedNode) -> bool:
-        """Return whether the node lives beyond the period that the runs before ``run`` cover."""
-        return not run.covered or node.deadline is None or node.deadline >= self._now + run.covered
-
-
-def _name_of(state: InitialPoolState) -> str:
-    return state.governance.names[0]
 
 
 def _avoidable_harm(node: SimulatedNode, first_window: datetime) -> int:

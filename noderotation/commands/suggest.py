@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import click
 
 from forecast.suggest.needs import Request
 from forecast.suggest.suggestion import suggest
 from hooks.protocol.suggestions import closest_names
-from noderotation.console import print_text, to_json
+from hooks.rotation.model.name_lists import format_name_list
+from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
 from noderotation.flags.shared import grouped, output_flag, source_flags
@@ -22,6 +25,20 @@ from noderotation.output.suggest.render import policies_yaml, suggestion_json, s
     epilog=f"\b\nTo use a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}",
 )
 @hours_flags
+@click.option(
+    "--pool",
+    "pools",
+    multiple=True,
+    metavar="POOL",
+    help="Write policies only for this NodePool. You can repeat the flag.",
+)
+@click.option(
+    "--skip-pool",
+    "skipped_pools",
+    multiple=True,
+    metavar="POOL",
+    help="Leave this NodePool as it is, with its current policy or without one. You can repeat the flag.",
+)
 @click.option(
     "--recreate",
     multiple=True,
@@ -52,26 +69,42 @@ def command(*, source: Source, request: Request, output: str) -> None:
 
     The command reads the given files, or else your cluster, and changes nothing. It tests the policies
     with the forecast of `noderotation plan`, and chooses the mildest settings that work. The default hours
-    are every day from 02:00 to 06:00 UTC. Without a flag for the hours, a NodePool that has a policy keeps
-    that policy's hours.
+    are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them, and never
+    proposes a change under which more nodes expire.
 
     Standard output has only the policies, so you can pipe it to `kubectl apply -f -`. Standard error has
     the result of the test, the changes that your NodePools need, and what remains unsolved. The exit status
     is 1 if a node will still expire.
     """
     cluster, now = read_snapshot(source)
-    pools = sorted(cluster.fleet.node_pools)
-    if not pools:
-        raise click.ClickException("The cluster has no NodePool, so there is no policy to suggest.")
-    for name in (name for name in request.recreate if name not in pools):
-        closest = ", ".join(closest_names(name, pools))
-        message = f"There is no NodePool {name!r}. The closest names are: {closest}."
-        raise click.BadParameter(message, param_hint="--recreate")
+    _check_pools(request, sorted(cluster.fleet.node_pools))
     result = suggest(cluster, now, request)
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     else:
+        click.echo(summary_text(result), err=True)
         click.echo(policies_yaml(result), nl=bool(result.drafts))
-        print_text(summary_text(result), err=True)
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _check_pools(request: Request, pools: Sequence[str]) -> None:
+    """Raise ClickException unless the flags name existing NodePools, agree, and leave a NodePool."""
+    if not pools:
+        raise click.ClickException("The cluster has no NodePool, so there is no policy to suggest.")
+    wanted = {"--pool": request.pools, "--recreate": request.recreate}
+    for flag, names in {"--skip-pool": request.skipped_pools, **wanted}.items():
+        for name in names:
+            if name not in pools:
+                known = format_name_list(
+                    list(dict.fromkeys([*closest_names(name, pools), *pools])), 20
+                )
+                message = f"There is no NodePool {name!r}. The NodePools are: {known}."
+                raise click.BadParameter(message, param_hint=flag)
+            if flag in wanted and not request.includes(name):
+                other = "--skip-pool" if name in request.skipped_pools else "--pool"
+                raise click.UsageError(
+                    f"{flag} names NodePool {name}, but {other} leaves it out. Remove one of the flags."
+                )
+    if not any(map(request.includes, pools)):
+        raise click.UsageError("--skip-pool leaves out every NodePool. Keep at least one.")

@@ -12,7 +12,6 @@ from forecast.inputs import Note
 from forecast.snapshot import Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.policy import Policy
 from noderotation.console import InputError
 from noderotation.inputs.cluster_reading import gc_disabled, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
@@ -44,7 +43,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     if source.graceful_drain or source.protect_last_replica:
         loaded = _with_graceful_drain(loaded, source)
     if source.as_if_active:
-        loaded = _as_if_active(loaded)
+        loaded = loaded.as_if_active()
         notes.append(
             "Because of --as-if-active, this forecast ignores suspensions and dry-run mode."
         )
@@ -83,15 +82,3 @@ def _with_graceful_drain(loaded: Snapshot, source: Source) -> Snapshot:
     if source.protect_last_replica:
         rules = rules.keeping_last_replica()
     return replace(loaded, fleet=replace(loaded.fleet, graceful_drain=True, drain_rules=rules))
-
-
-def _as_if_active(loaded: Snapshot) -> Snapshot:
-    policies = tuple(
-        replace(policy, suspend=False, dry_run=False) if isinstance(policy, Policy) else policy
-        for policy in loaded.fleet.policies
-    )
-    return replace(
-        loaded,
-        fleet=replace(loaded.fleet, policies=policies, suspended=False),
-        inputs=replace(loaded.inputs, policies=policies, suspended=False),
-    )

@@ -45,6 +45,10 @@ def suggested(*objects: Object, flags: str = "") -> Any:
     return json.loads(run(f"suggest -o json {flags}", *objects).stdout)
 
 
+def prose(summary: str) -> str:
+    return " ".join(summary.replace("#", "").split())
+
+
 def settings(result: Any) -> list[Object]:
     """Return the spec of each policy without its selector, its windows and ``ageThreshold: calendar``."""
     common = {"nodePoolSelector", "maintenanceWindows"}
@@ -104,7 +108,10 @@ def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
     (document,) = yaml.safe_load_all(done.stdout)
     assert document["spec"] == policy("02:00-06:00", ageThreshold="calendar")["spec"]
     assert "# the default hours; see --days" in done.stdout
-    assert (done.exit_code, done.stderr[:39]) == (0, "# No node will expire in the next 31d. ")
+    assert done.exit_code == 0
+    assert done.output.startswith(
+        "# With these policies, no node will expire in the next 31d (4 with"
+    )
 
 
 def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
@@ -146,7 +153,7 @@ def test_a_static_pool_without_labels_needs_one_and_the_verdict_says_so() -> Non
     }
     said = run("suggest", *world).stderr
     assert "kubectl label --overwrite nodepool fixed noderotation.io/policy=suggested-recr" in said
-    assert "Without them, nodes of fixed can expire." in " ".join(said.replace("#", "").split())
+    assert said.startswith("# With these policies and the required changes, no node will expire")
 
 
 @pytest.mark.parametrize(
@@ -161,23 +168,18 @@ def test_limits_decide_between_surge_recreate_and_a_higher_limit(
     assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
 
 
-def test_a_short_life_gets_one_chance_or_a_longer_life() -> None:
-    world = [pool(), labelled(pool("brief", life="60h"), a="b"), pool("tiny", life="12h")]
+def test_a_short_life_gets_one_chance_or_no_policy_and_weakens_no_other_pool() -> None:
+    world = [pool(), pool("brief", life="60h"), pool("tiny", life="12h")]
     result = suggested(*world)
-    assert governing(*world, *result["policies"]) == {"brief": "suggested-2"}
-    assert governing(*with_changes(result, world), *result["policies"]) == {
-        "api": "suggested",
-        "brief": "suggested-2",
-        "tiny": "suggested",
-    }
+    wanted = {"api": "suggested", "brief": "suggested-2"}
+    assert governing(*with_changes(result, world), *result["policies"]) == wanted
     assert settings(result) == [{}, {"minRotationChances": 1}]
-    first = result["nodePoolChanges"][0]
-    assert (first["nodePools"], first["driftsNodes"]) == (["tiny"], True)
-    patch = json.loads(shlex.split(first["command"])[-1])
-    assert patch == {"spec": {"template": {"spec": {"expireAfter": "96h"}}}}
+    assert "tiny" not in str(result["nodePoolChanges"])
+    said = prose(run("suggest", *world).stderr)
+    assert "Left to Karpenter: tiny. With expireAfter: 12h, nodes would expire between two" in said
 
 
-def test_existing_policies_lose_but_keep_their_choices() -> None:
+def test_existing_policies_keep_their_names_and_their_choices() -> None:
     holiday = [{"start": at("48h"), "end": at("72h"), "reason": "sale: 50% #1"}]
     kept: Object = {"exclusions": holiday, "suspend": True, "safety": {"onLastChance": "Expire"}}
     old = policy("22:00-23:00", nodePoolSelector={"matchLabels": {"a": "b"}}, **kept)
@@ -188,7 +190,7 @@ def test_existing_policies_lose_but_keep_their_choices() -> None:
         pool("x"),
     ]
     result = suggested(*world, *nodes(1, "100h"))
-    assert governing(*world, *result["policies"]) == {"api": "suggested-2", "x": "suggested-3"}
+    assert governing(*world[2:], *result["policies"]) == {"api": "nightly", "x": "suggested"}
     assert (settings(result), result["unsolved"]) == ([kept, {}], [])
     assert result["policies"][0]["spec"]["maintenanceWindows"] == old["spec"]["maintenanceWindows"]
 
@@ -203,14 +205,14 @@ def test_a_second_run_prints_the_stored_policies_again() -> None:
 
 def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
     world = [pool(), node("a", "50h", marks=KEPT), node("b", "90h"), pod("db", "b"), budget("db")]
-    done = run("suggest", *world, policy(safety={"workloadChecks": "Warn"}))
+    done = run("suggest", *world, policy())
     assert (done.exit_code, "safety" in done.stdout) == (1, False)
     assert "# Will expire: a in api. The Node has the annotation" in done.stderr
     assert "nodes in api. A PDB allows no eviction" in done.stderr
 
 
 def test_an_expiry_before_the_first_window_is_told_from_a_lasting_problem() -> None:
-    text = " ".join(run("suggest", pool(), node("a", "1h")).stderr.replace("#", "").split())
+    text = prose(run("suggest", pool(), node("a", "1h")).stderr)
     assert "a in api. The first window (Mon 02 Nov 02:00 UTC) opens too late. This happens" in text
     assert "only once" not in run("suggest", pool(), node("a", "1h", marks=KEPT)).stderr
 
@@ -301,7 +303,11 @@ def test_the_flags_become_the_window() -> None:
         ("--start 22:00", "Give both --start and --end"),
         ("--start 02:00 --end 02:00", "are both 02:00"),
         ("--timezone Berlin", "'Berlin' is not a known time zone. Write Europe/Berlin."),
-        ("--recreate apu", "There is no NodePool 'apu'. The closest names are: api."),
+        ("--recreate apu", "There is no NodePool 'apu'. The NodePools are: api."),
+        ("--pool apu", "There is no NodePool 'apu'. The NodePools are: api."),
+        ("--skip-pool apu", "There is no NodePool 'apu'. The NodePools are: api."),
+        ("--skip-pool api", "--skip-pool leaves out every NodePool."),
+        ("--pool api --skip-pool api", "--pool names NodePool api, but --skip-pool leaves it out"),
     ],
 )
 def test_wrong_flags(flags: str, said: str) -> None:
@@ -339,18 +345,26 @@ def test_check_and_plan_agree_with_the_verdict_for_random_fleets(seed: int) -> N
         world.append(policy("00:00-24:00", nodePoolSelector=selector, ageThreshold="1m"))
     days, end = chance.choice(["daily", "daily", "Mon-Fri", "Sat"]), chance.choice([3, 6])
     result = suggested(*world, flags=f"--days {days} --start 02:30 --end {end}:00")
+    left = {each["nodePool"] for each in result["unsolved"] if not each["nodes"]}
+    if not result["policies"]:
+        assert left == {each["metadata"]["name"] for each in world if each["kind"] == "NodePool"}
+        return
+    printed = [each["metadata"] for each in result["policies"]]
+    world = [each for each in world if each.get("metadata") not in printed]
 
     def fatal(*objects: Object) -> set[str | None]:
         findings = json.loads(run("check -o json", *objects, *result["policies"]).stdout)[
             "findings"
         ]
         assert "RecreateUnneeded" not in str(findings)
-        return {each["policy"] for each in findings if each["severity"] == "fatal"}
+        found = [each for each in findings if each["severity"] == "fatal"]
+        return {f["policy"] for f in found if f["policy"] != "nightly" or f["nodePool"] not in left}
 
     changed = with_changes(result, world)
     assert (fatal(*world) - {"nightly"}, fatal(*changed)) == (set(), set())
     wanted = {each["nodePool"]: each["policy"] for each in result["nodePools"]}
-    assert governing(*changed, *result["policies"]) == wanted
+    checked = json.loads(run("check -o json", *changed, *result["policies"]).stdout)
+    assert {each["nodePool"]: each["policy"] for each in checked["pools"]} == wanted
     named = {
         n["nodeClaim"] for e in result["unsolved"] if e["outcome"] == "expires" for n in e["nodes"]
     }

@@ -16,7 +16,7 @@ import pytest
 
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.durations import parse_duration
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.policy.windows import occurrences
 from simulator.verdict.queries import POOL_LABEL, is_leaving
 from tests.forecast.test_truth import share_a_budget
@@ -93,7 +93,7 @@ def skip_to(stage: EmbeddedStage, moment: datetime) -> None:
     stage.pause(60)
 
 
-def live(stage: EmbeddedStage, governing: Policy) -> None:
+def live(stage: EmbeddedStage, windows: tuple[Window, ...]) -> None:
     """Run the cluster through each window and until its rotations have ended, and skip the time between."""
 
     def is_quiet() -> bool:
@@ -101,7 +101,7 @@ def live(stage: EmbeddedStage, governing: Policy) -> None:
         return not any(key.endswith("/active-rotation") for each in marks for key in each)
 
     end = stage.now() + SPAN
-    for window in occurrences(governing.windows, stage.now(), end):
+    for window in occurrences(windows, stage.now(), end):
         # Karpenter gets the time to replace the nodes that expire outside the windows.
         for deadline in sorted({at for at in deadlines(stage).values() if at < window.start}):
             if deadline > stage.now():
@@ -155,9 +155,9 @@ def test_no_node_expires_unless_suggest_said_so(seed: int) -> None:
         findings = json.loads(stage.command("check", at, "-ojson").output)["findings"]
         fatal = [f for f in findings if f["severity"] == "fatal" and f["policy"] != "w0"]
         assert fatal == []
-        governing = parse_policy(result["policies"][0])
-        assert isinstance(governing, Policy)
-        live(stage, governing)
+        parsed = [p for p in map(parse_policy, result["policies"]) if isinstance(p, Policy)]
+        assert len(parsed) == len(result["policies"])
+        live(stage, tuple(window for each in parsed for window in each.windows))
         missed = expired(stage)
 
     for each in (each for each in result["unsolved"] if each["outcome"] != "forced"):

@@ -22,10 +22,7 @@ from hooks.rotation.model.reason_traits import (
     stage,
 )
 
-ASK_SUGGEST: Final = (
-    "Run `noderotation suggest` with the hours that you can allow. That command tests several"
-    " settings together."
-)
+MORE_TIME: Final = "Allow more hours in maintenanceWindows before the node expires."
 """The advice about timing when no single change has helped in a simulation."""
 _PREVIEW: Final = "To preview the rotations first, run `noderotation plan --as-if-active`."
 
@@ -150,7 +147,7 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=None, event=Event(On.BLOCKED_POOL, "Warning"),
         meaning="noderotation cannot add a replacement node to a NodePool with a fixed size (spec.replicas)",
         advice="Give this NodePool a separate RotationPolicy with `strategy: Recreate`, which drains each"
-            " node without waiting for a new node. `noderotation suggest` prints one.",
+            " node without waiting for a new node.",
     )
     NO_HEADROOM = Traits(
         "NoHeadroom", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
@@ -187,7 +184,7 @@ class Reason(StrEnum):
         "WorkloadBusy", Topic.NODE, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
         warns=False, intended=False, timed=False, harm=None, event=None,
         meaning="the node has to wait for rotations of other nodes that run the same workload",
-        advice=ASK_SUGGEST,
+        advice=MORE_TIME,
     )
     AWAITING_REPLACEMENT = Traits(
         "AwaitingReplacement", Topic.POOL, OnDelete.STOP, Delay.QUEUE, Detail.SENTENCE,
@@ -248,7 +245,7 @@ class Reason(StrEnum):
         warns=False, intended=True, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Normal"),
         meaning="the node's rotation waits for its Jobs to finish",
-        advice=ASK_SUGGEST,
+        advice=MORE_TIME,
         event_advice="No action is needed, unless a Pod never finishes",
     )
     AWAITING_CANARY = Traits(

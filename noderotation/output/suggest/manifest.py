@@ -16,8 +16,12 @@ from hooks.rotation.policy.windows import day_names, format_clock
 Fields: TypeAlias = dict[str, Any]
 
 
-def manifest_of(policy: Policy) -> Fields:
-    """Return the RotationPolicy object that parses into ``policy``."""
+def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
+    """Return the RotationPolicy object that parses into ``policy``.
+
+    A setting that differs from the ``stored`` policy is written even if it has its default, because
+    ``kubectl apply`` does not remove the fields that another tool has set.
+    """
     spec = {
         "nodePoolSelector": _selector(policy.selector),
         "maintenanceWindows": [
@@ -29,7 +33,7 @@ def manifest_of(policy: Policy) -> Fields:
             }
             for window in policy.windows
         ],
-        **_differences(_settings(policy), _settings(DEFAULT_POLICY)),
+        **_differences(_settings(policy), _settings(DEFAULT_POLICY), _settings(stored or policy)),
     }
     if policy.jobs != default_jobs(policy.safety):
         jobs = policy.jobs
@@ -45,6 +49,16 @@ def manifest_of(policy: Policy) -> Fields:
         "metadata": {"name": policy.name},
         "spec": spec,
     }
+
+
+def changed_settings(policy: Policy, origin: Policy) -> Fields:
+    """Return the settings, apart from the windows, in which ``policy`` differs from ``origin``, by path."""
+    new, old = (_settings(p) | {"jobs": _jobs(p.jobs or Jobs())} for p in (policy, origin))
+    changed: Fields = {}
+    for name, value in _differences(new, old).items():
+        is_section = isinstance(value, dict)
+        changed |= {f"{name}.{k}": v for k, v in value.items()} if is_section else {name: value}
+    return changed
 
 
 def _settings(policy: Policy) -> Fields:
@@ -105,14 +119,14 @@ def _pre_pull(pre_pull: PrePull) -> Fields:
     }
 
 
-def _differences(fields: Mapping[str, object], defaults: Mapping[str, Any]) -> Fields:
-    """Return the fields that differ from their defaults, as JSON values."""
+def _differences(fields: Mapping[str, object], *others: Mapping[str, Any]) -> Fields:
+    """Return the fields that differ from those in one of ``others``, as JSON values."""
     result: Fields = {}
     for name, value in fields.items():
-        if value == defaults[name]:
+        if all(value == other[name] for other in others):
             continue
         if isinstance(value, dict):
-            result[name] = _differences(value, defaults[name])
+            result[name] = _differences(value, *(other[name] for other in others))
         elif isinstance(value, timedelta):
             result[name] = format_manifest_duration(value)
         else:

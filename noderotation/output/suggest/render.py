@@ -13,21 +13,22 @@ from forecast.suggest.problems import MORE_HOURS, Problem
 from forecast.suggest.suggestion import Suggestion
 from forecast.suggest.tuning import SLOWDOWN
 from forecast.wording import counted, local
-from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from noderotation.output.compact_yaml import yaml_lines
-from noderotation.output.layout import SCREEN, printable
+from noderotation.output.compact_yaml import yaml_line, yaml_lines
+from noderotation.output.layout import Screen, printable
 from noderotation.output.members import finding_fields, node_fields
-from noderotation.output.suggest.manifest import manifest_of
+from noderotation.output.suggest.manifest import changed_settings, manifest_of
 from noderotation.output.words import zone_of
 
 _HEADINGS: Final = {
-    "notRotated": "Not rotated",
+    "notRotated": "Left to Karpenter",
+    "unchanged": "Flags not applied",
     "expires": "Will expire",
-    "atRisk": "May expire",
+    "atRisk": "May expire if rotations are slow",
     "forced": "Forced drain",
 }
 
@@ -38,18 +39,18 @@ def policies_yaml(suggestion: Suggestion) -> str:
 
 
 def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
-    hours = "the hours of your current policy"
-    if draft.policy.windows == (DEFAULT_WINDOW,):
-        hours = "the default hours"
-    comments = {
-        "metadata:": f"for {format_name_list([e.pool.name for e in draft.members], limit=8)}"
-    }
+    state = " (unchanged)" if draft.policy == draft.origin else ""
+    comments = {"metadata:": f"for {format_name_list(draft.names, limit=8)}{state}"}
+    if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
+        comments["  minRotationChances:"] = "These nodes live through too few windows for more."
     comments["  jobs:"] = _jobs_caveat(draft)
     savings = (suggestion.savings.get(each.pool.name) for each in draft.members)
     comments["  ageThreshold:"] = " ".join(filter(None, savings))
-    if suggestion.request.window is None:
-        comments["spec:"] = f"{hours}; see --days, --start, --end, --timezone"
-    for line in yaml_lines(manifest_of(draft.policy)):
+    if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
+        DEFAULT_WINDOW,
+    ):
+        comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
+    for line in yaml_lines(manifest_of(draft.policy, draft.replaced)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
 
@@ -64,15 +65,23 @@ def _jobs_caveat(draft: Draft) -> str:
 
 def summary_text(suggestion: Suggestion) -> str:
     """Return the verdict, the NodePool changes and the unsolved problems, as YAML comments."""
-    lines = _comment(_verdict(suggestion))
+    answer = (
+        _verdict(suggestion),
+        *_describe_left_out(suggestion),
+        *_describe_invalid(suggestion),
+        *_describe_edits(suggestion),
+        *suggestion.drift,
+    )
+    lines = [line for text in answer for line in _comment(text)]
     for change in suggestion.changes:
         need = "Required" if change.required else "Optional"
-        effect = " (drifts the nodes, so Karpenter replaces them)" if change.drifts else ""
-        heading = f"# {need}, {change.purpose}{effect}:"
-        lines += [] if lines[-2:-1] == [heading] else [heading]
+        effect = ". This replaces all nodes" if change.drifts else ""
+        warning = f" (warning {change.fixes})" if change.fixes else ""
+        heading = _comment(f"{need}, {change.purpose}{warning}{effect}:")
+        lines += [] if heading[0] in lines else heading
         lines.append(f"#   {printable(change.command)}")
     alike = defaultdict(list)
-    for problem in suggestion.problems:
+    for problem in (each for each in suggestion.problems if each.nodes):
         alike[problem.outcome, problem.code].append(problem)
     by_cause = defaultdict(list)
     for problems in alike.values():
@@ -87,24 +96,61 @@ def summary_text(suggestion: Suggestion) -> str:
 
 
 def _comment(text: str) -> list[str]:
-    return SCREEN.wrap(text, "# ", "#   ")
+    return Screen().wrap(text, "# ", "#   ")
 
 
 def _verdict(suggestion: Suggestion) -> str:
-    if not suggestion.drafts:
+    drafts, count = suggestion.drafts, suggestion.expiring
+    if not drafts:
         return "No policy can rotate these NodePools."
-    count, slow = suggestion.expiring, suggestion.slow
-    skips_pools = any(problem.outcome == "notRotated" for problem in suggestion.problems)
-    nodes = counted(count, "node") if count else "No node"
-    outcome = f"{nodes}{' under these policies' if skips_pools else ''} will expire"
-    text = (
-        f"{outcome} in the next {_period(suggestion)}. Also tested with rotations"
-        f" {SLOWDOWN - 1:.0%} slower and {slow.failure_rate:.0%} failing."
+    nodes = counted(count, "node") if count else "no node"
+    is_partial = any(
+        each.outcome == "notRotated" and each.pool not in suggestion.spans
+        for each in suggestion.problems
     )
-    pools = _dependent_pools(suggestion)
-    if pools:
-        text += f" This assumes the required changes. Without them, nodes of {', '.join(pools)} can expire."
+    if is_partial or suggestion.request.pools or suggestion.request.skipped_pools:
+        nodes += f" of {format_name_list(sorted(suggestion.spans))}"
+    outcome = f"{nodes} will expire in the next {_period(suggestion)}"
+    if not any(each.is_changed for draft in drafts for each in draft.members):
+        is_refused = any(each.outcome == "unchanged" for each in suggestion.problems)
+        why = "your flags would make nodes expire" if is_refused else "no tested change is better"
+        return f"Keep your current policies: {why}. If you keep them, {outcome}."
+    changes = " and the required changes" if _dependent_pools(suggestion) else ""
+    today = "your current policies" if any(draft.origin for draft in drafts) else "Karpenter alone"
+    text = f"With these policies{changes}, {outcome} ({suggestion.expiring_today} with {today})."
+    if count == suggestion.expiring_today and suggestion.is_strengthened:
+        text += f" The changes help if rotations take {SLOWDOWN - 1:.0%} longer than usual."
     return text
+
+
+def _describe_left_out(suggestion: Suggestion) -> Iterator[str]:
+    alike = defaultdict(list)
+    for each in (each for each in suggestion.problems if not each.nodes):
+        advice = "" if each.advice == MORE_HOURS else f" {each.advice}"
+        alike[each.outcome, causes.as_sentence(each.meaning) + advice].append(each)
+    return (f"{_describe_outcome(problems)} {text}" for (_, text), problems in alike.items())
+
+
+def _describe_invalid(suggestion: Suggestion) -> Iterator[str]:
+    for row in suggestion.findings:
+        if row.finding.severity == "fatal" and row.pool is None:
+            yield f"Policy {row.policy} is invalid: {causes.with_period(row.finding.message)}"
+
+
+def _describe_edits(suggestion: Suggestion) -> Iterator[str]:
+    """Yield a sentence for each policy that says how it differs from the user's policy."""
+    for draft in suggestion.drafts:
+        policy, origin = draft.policy, draft.origin
+        if origin is None or policy == origin:
+            continue
+        edits = ["your new hours"] if policy.windows != origin.windows else []
+        edits += (f"{k}: {yaml_line(v)}" for k, v in changed_settings(policy, origin).items())
+        subject = (
+            f"Policy {policy.name} gets"
+            if draft.replaced
+            else f"New policy {policy.name} for {format_name_list(draft.names)} copies {origin.name}, with"
+        )
+        yield f"{subject} {', '.join(edits)}."
 
 
 def _period(suggestion: Suggestion) -> str:
@@ -160,17 +206,16 @@ def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
 
 
 def _describe_findings(suggestion: Suggestion) -> Iterator[str]:
-    """Yield one sentence with the findings of ``check`` that no other line covers."""
-    late = {each.pool for each in suggestion.problems if each.outcome == "expires"}
+    """Yield one sentence with the findings of ``check`` that no optional change has named."""
+    named = {(change.fixes, pool) for change in suggestion.changes for pool in change.pools}
     places = defaultdict(list)
-    for row in suggestion.findings:
+    for row in (row for row in suggestion.findings if (row.finding.code, row.pool) not in named):
         code = row.finding.code
-        if code != Code.TGP_UNSET and not (code.startswith("Throughput") and row.pool in late):
-            title = f"fatal {code}" if row.finding.severity == "fatal" else code
-            places[title].append(row.pool or row.policy or "")
+        title = f"fatal {code}" if row.finding.severity == "fatal" else code
+        places[title].append(row.pool or row.policy or "")
     if places:
         listed = (f"{code} ({', '.join(dict.fromkeys(names))})" for code, names in places.items())
-        yield f"`noderotation check` will report {', '.join(listed)}."
+        yield f"Afterwards, run `noderotation check`, which explains these findings: {', '.join(listed)}."
 
 
 def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
@@ -181,9 +226,10 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
         "until": suggestion.now + suggestion.span,
         "summary": {
             "missed": suggestion.expiring,
+            "missedWithoutChanges": suggestion.expiring_today,
             "dependsOnChangesTo": _dependent_pools(suggestion),
         },
-        "policies": [manifest_of(draft.policy) for draft in suggestion.drafts],
+        "policies": [manifest_of(draft.policy, draft.replaced) for draft in suggestion.drafts],
         "nodePools": [
             {
                 "nodePool": each.pool.name,
@@ -192,6 +238,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             }
             for draft in suggestion.drafts
             for each in draft.members
+            if not each.is_skipped
         ],
         "nodePoolChanges": [
             {
@@ -222,6 +269,8 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "failureRate": slow.failure_rate,
         },
         "notes": [
+            *_describe_edits(suggestion),
+            *suggestion.drift,
             *filter(None, map(_jobs_caveat, suggestion.drafts)),
             *suggestion.savings.values(),
             *suggestion.notes,

@@ -1,0 +1,229 @@
+"""Applies what ``suggest`` prints, and judges the result with ``plan`` and ``check``."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import sys
+from collections import Counter
+from random import Random
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.forecast.dumps import DAYS, Object, at, budget, node, planned, policy, pool, run
+from tests.forecast.test_suggest import HOUR, a_pool, governing, labelled, nodes, prose
+from tests.support.mergepatch import merged
+from tests.support.sizes import sized
+
+HOLD = {"nodes": "0", "reasons": ["Drifted"]}
+
+
+def follow(world: list[Object], flags: str = "") -> tuple[list[Object], str]:
+    """Return the objects after the printed commands and ``kubectl apply``, and the printed summary."""
+    done = run(f"suggest {flags}", *world)
+    assert done.exit_code < 2, done.output
+    objects = {(e["kind"], e.get("metadata", {}).get("name", id(e))): e for e in world}
+    required = done.stderr.partition("# Optional")[0]
+    for verb, *words in map(shlex.split, re.findall(r"^#   kubectl (.*)", required, re.MULTILINE)):
+        if verb == "label":
+            key, value = words[-1].split("=")
+            names, patch = words[2:-1], {"metadata": {"labels": {key: value}}}
+        else:
+            names, patch = words[1:-3], json.loads(words[-1])
+        for name in names:
+            objects["NodePool", name] = merged(objects["NodePool", name], patch)
+    for each in yaml.safe_load_all(done.stdout):
+        # Fields that another tool has written survive `kubectl apply`.
+        place = each["kind"], each["metadata"]["name"]
+        objects[place] = merged(objects.get(place, {}), each)
+    return list(objects.values()), prose(done.stderr)
+
+
+def specs(world: list[Object], kind: str = "RotationPolicy") -> dict[str, Any]:
+    return {each["metadata"]["name"]: each["spec"] for each in world if each["kind"] == kind}
+
+
+def named(name: str, made: Object) -> Object:
+    return made | {"metadata": {"name": name}}
+
+
+def drifted(made: Object) -> Object:
+    status = made["items"][0]["status"]
+    status["conditions"] = [*status["conditions"], {"type": "Drifted", "status": "True"}]
+    return made
+
+
+def expiries(world: list[Object]) -> Counter[str]:
+    plan = planned(*world, flags="--for 31d")
+    # Without a valid policy, `missed` lacks the future nodes.
+    idle = {e["nodePool"] for e in plan["missed"] if e["reason"] == "PolicyInvalid"}
+    alone = [each for each in plan["karpenterAlone"]["expiries"] if each["nodePool"] in idle]
+    missed = [each for each in plan["missed"] if each["nodePool"] not in idle]
+    return Counter(each["nodePool"] for each in (*alone, *missed))
+
+
+def test_a_policy_is_updated_under_its_name_and_keeps_its_settings() -> None:
+    old = policy(
+        exclusions=[{"start": at("48h"), "end": at("72h")}],
+        minRotationChances=3,
+        surge={"cooldownAfter": "9m", "drainEstimate": "11m"},
+        safety={"workloadChecks": "Warn"},
+    )
+    world = [old, pool(), *nodes(4, "20h")]
+    (printed,) = yaml.safe_load_all(run("suggest", *world).stdout)
+    assert merged(printed, old) == printed
+    after, said = follow(world)
+    assert said.startswith("With these policies, no node will expire in the next 31d (1 with your")
+    assert ("surge.parallelism: 2" in said, expiries(after)) == (True, {})
+
+
+def test_a_setting_that_returns_to_its_default_is_written() -> None:
+    after, _ = follow([policy(minRotationChances=5), pool(life="96h")])
+    assert specs(after)["nightly"]["minRotationChances"] == 2
+
+
+def test_good_policies_are_kept() -> None:
+    world = [policy(), pool(), *nodes(1, "100h")]
+    after, said = follow(world)
+    assert (after, said.startswith("Keep your current policies")) == (world, True)
+
+
+def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
+    world = [policy(), pool(), *nodes(2, "50h"), pool("web"), *nodes(1, "300h", "web")]
+    after, said = follow(world, "--days Sat")
+    assert "Flags not applied: api. With your flags, 2 nodes instead of 0 would exp" in said
+    assert governing(*after) == {"api": "nightly", "web": "suggested"}
+    assert specs(after)["nightly"] == policy()["spec"]
+    assert run("suggest --days Sat", *world).exit_code == 1
+
+
+@pytest.mark.parametrize("existing", [[], [policy()]])
+@pytest.mark.parametrize("flags", ["--pool api --pool web", "--skip-pool db --skip-pool ci"])
+def test_pools_that_are_left_out_stay_as_they_are(flags: str, existing: list[Object]) -> None:
+    stale = labelled(pool("ci"), **{"noderotation.io/policy": "suggested"})
+    world = [*existing, pool(), pool("web"), pool("db"), node("a", "1h", of="db"), stale]
+    after, said = follow(world, flags := f"{flags} --days Mon-Fri")
+    kept = {"db": "nightly", "ci": "nightly"} if existing else {}
+    assert governing(*after) == {"api": "suggested-2", "web": "suggested-2"} | kept
+    assert all(each in after for each in (*existing, stale, pool("db")))
+    assert "no node of api, web will expire" in said
+    assert run(f"suggest {flags}", *world).exit_code == 0
+
+
+def test_the_bad_field_of_an_invalid_policy_is_named() -> None:
+    _, said = follow([policy(surge={"readyTimeout": "soon"}), pool()])
+    assert "Policy nightly is invalid: spec.surge.readyTimeout" in said
+    assert "has none of its windows, exclusions or other settings" in said
+
+
+def test_conflicting_policies_pass_on_their_exclusions() -> None:
+    holiday = [{"start": at("48h"), "end": at("72h")}]
+    after, _ = follow([policy(), named("other", policy(exclusions=holiday)), pool()])
+    assert specs(after)[governing(*after)["api"]]["exclusions"] == holiday
+
+
+@pytest.mark.parametrize("own", [None, [{"nodes": "3"}, {"nodes": "0", "reasons": ["Empty"]}]])
+def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | None) -> None:
+    made = pool(disruption={"budgets": own}) if own else pool()
+    after, said = follow([policy(), made, *map(drifted, nodes(2, "300h"))])
+    budgets = specs(after, "NodePool")["api"]["disruption"]["budgets"]
+    assert budgets == [*(own or [{"nodes": "10%"}]), HOLD]
+    assert "2 drifted nodes outside your windows" in said
+    assert len(planned(*after)["rotations"]) == 2
+    assert follow(after)[0] == after
+
+
+def test_drift_stays_with_karpenter_if_a_node_would_expire_before_the_window() -> None:
+    world = [policy(), pool(), drifted(node("a", "1h"))]
+    after, said = follow(world)
+    assert (after, "1 node instead of 0 would expire" in said) == (world, True)
+
+
+def test_drift_is_not_taken_from_karpenter_for_a_suspended_policy() -> None:
+    world = [policy(suspend=True), pool(), drifted(node("a", "300h"))]
+    assert follow(world)[0] == world
+
+
+def a_policy(name: str, labels: Object, chance: Random) -> Object:
+    start, length = chance.randrange(300), chance.choice([24, 96, 200])
+    options: Object = {
+        "exclusions": [{"start": at(f"{start}h"), "end": at(f"{start + length}h")}],
+        "minRotationChances": chance.choice([1, 3]),
+        "ageThreshold": chance.choice(["calendar", "calendar", "100h"]),
+        "rotateAhead": True,
+        "rotateDrifted": True,
+        "surge": chance.choice(
+            [
+                {"parallelism": 3},
+                {"cooldownAfter": "1m"},
+                {"drainEstimate": "3m"},
+                {"forcefulFallback": {"enabled": True}},
+            ]
+        ),
+    }
+    rare = {
+        "suspend": True,
+        "strategy": "Recreate",
+        "safety": {"workloadChecks": "Warn"},
+        "typo": 1,
+    }
+    spec = {key: value for key, value in options.items() if chance.random() < 0.35}
+    spec |= {key: value for key, value in rare.items() if chance.random() < 0.05}
+    made = policy(chance.choice(["02:00-02:30", "02:00-03:00", "22:00-04:00"]), **spec)
+    made["spec"]["nodePoolSelector"] = {"matchLabels": labels} if labels else {}
+    made["spec"]["maintenanceWindows"][0]["days"] = chance.choice([DAYS, DAYS[:4], ["Wed", "Sat"]])
+    return named(name, made)
+
+
+def a_fleet(chance: Random) -> tuple[list[Object], str]:
+    """Return a cluster in which a policy selects every NodePool, and flags for ``suggest``."""
+    world = [budget("strict"), a_policy(chance.choice(["all", "suggested"]), {}, chance)]
+    count = chance.randint(1, 4)
+    for name in (f"p{n}" for n in range(count)):
+        made, *rest = a_pool(name, chance)
+        if chance.random() < 0.3:
+            rest = [drifted(e) if "items" in e and chance.random() < 0.8 else e for e in rest]
+            nights = HOLD | {"schedule": "0 6 * * *", "duration": "16h"}
+            made["spec"]["disruption"] = chance.choice(
+                [{}, {}, {"budgets": [HOLD]}, {"budgets": [{"nodes": "2"}, nights]}]
+            )
+        if chance.random() < 0.3:
+            label = {chance.choice(["pool", "noderotation.io/policy"]): name}
+            made["metadata"]["labels"] |= label
+            world.append(a_policy(name, label, chance))
+        world += [made, *rest]
+    hours = chance.choice(["", "", "", HOUR, "--days Mon-Fri", "--days Sat"])
+    return world, hours + (" --skip-pool p0" if count > 1 and chance.random() < 0.2 else "")
+
+
+def judge(seed: int) -> str:
+    """Verify the suggestion for one random fleet, and return what it achieves."""
+    world, flags = a_fleet(Random(seed))
+    after, said = follow(world, flags)
+    checks = [json.loads(run("check -o json", *each).stdout) for each in (world, after)]
+    old, new = ({each["nodePool"]: each["policy"] for each in c["pools"]} for c in checks)
+    for each in checks[1]["findings"]:
+        place = each["nodePool"] or each["policy"]
+        places = re.findall(rf"{each['code']}(?: \((.*?)\)|\).*? nodepool (.*?) --type)", said)
+        assert place in re.findall(r"[\w-]+", str(places)), (seed, each)
+    for name, own in old.items():
+        was, becomes = specs(world)[own], specs(after)[new[name]]
+        assert all(was.get(k) == becomes.get(k) for k in ("exclusions", "suspend", "safety")), seed
+        assert f"--skip-pool {name}" not in flags or (own, was) == (new[name], becomes), seed
+    before, afterwards = expiries(world), expiries(after)
+    assert afterwards <= before, (seed, said)
+    if afterwards.total() < before.total():
+        return "fewer expiries"
+    return "unchanged" if after == world else "changed, with as many expiries"
+
+
+def test_random_fleets_are_never_worse_off_and_many_improve(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    outcomes = Counter(map(judge, range(sized(4, soak=200))))
+    with capsys.disabled():
+        sys.stdout.write(f"\nsuggest for {outcomes.total()} fleets: {dict(outcomes)}\n")
+    assert outcomes["fewer expiries"] >= outcomes.total() / 4
