@@ -185,7 +185,7 @@ The end of the attempt removes this annotation, unless the pre-pull made the att
 SURGE_CLAIM: Final = PREFIX + "surge-claim"
 """The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
 DUE: Final = PREFIX + "due"
-"""``"true"`` makes this NodeClaim due for rotation immediately. Set by ``noderotation rotate --claim``."""
+"""``"true"`` makes this NodeClaim due for rotation immediately. Set by ``noderotation rotate``."""
 
 # --- Annotations and labels on the Nodes protected for a rotation, and on the placeholder Pod. ---
 SURGE_FOR: Final = PREFIX + "surge-for"

@@ -22,6 +22,10 @@ WINDOWS_FULL: Final = "WindowsFull"
 NO_WINDOW: Final = "NoWindow"
 DUE_TOO_LATE: Final = "DueTooLate"
 ATTEMPTS_FAILED: Final = "AttemptsFailed"
+DRAIN_BLOCKED: Final = "DrainBlocked"
+UNFINISHED: Final = "Unfinished"
+BEYOND_FORECAST: Final = "BeyondForecast"
+NO_NODE_POOL: Final = "NoNodePool"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
 KARPENTER_ALONE: Final = "KarpenterAlone"
@@ -44,6 +48,19 @@ EXPLANATIONS: Final = MappingProxyType(
             "failed rotation attempts use up the time in the maintenance windows",
             MORE_TIME,
         ),
+        DRAIN_BLOCKED: (
+            "the node's drain is blocked",
+            "Let the Pods be evicted: relax their PodDisruptionBudget, or remove do-not-disrupt.",
+        ),
+        UNFINISHED: (
+            "the node's replacement will not have finished yet",
+            "Start the rotations earlier.",
+        ),
+        BEYOND_FORECAST: (
+            "the node's turn does not come within the forecast",
+            "Run `noderotation status POOL` to see what the NodePool waits for.",
+        ),
+        NO_NODE_POOL: ("the NodeClaim belongs to no NodePool", "Delete the NodeClaim yourself."),
         NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),
         OVERDUE: (
             "the node's expiry time had already passed at the start of the plan",

@@ -114,6 +114,12 @@ class NodeLives:
             return model.hazards.next_change(node, model.now)
         return None
 
+    def explain_waits(self) -> None:
+        """Record why each existing node whose turn has not come is still waiting."""
+        for node in self.nodes:
+            if not node.generation and node.turn is None:
+                node.wait_cause = self._why_late(node)
+
     def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before Karpenter expired it."""
         model = self._model

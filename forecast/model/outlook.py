@@ -29,6 +29,8 @@ class Outlook:
 
     next: datetime | None = None
     done: datetime | None = None
+    is_stalled: bool = False
+    """Whether the cluster contradicts the simulation."""
 
 
 @value_class
@@ -103,7 +105,9 @@ def outlook_of(
         next_due = timers.next_due if blocker is None and not left else None
         times = [] if waiting else [*timers.phase_limits, next_due]
     blocked = stuck or unforeseen or (bool(waiting) and start is None)
-    return Outlook(_first_after(now, times), None if blocked else _last_end(left))
+    return Outlook(
+        _first_after(now, times), None if blocked else _last_end(left), stuck or unforeseen
+    )
 
 
 def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:

@@ -28,7 +28,7 @@ TESTED_CAUSES: Final = _DUE_TOO_LATE | _JOBS | _FAILURES | _STATIC
 _MINUTES_PER_DAY: Final = 24 * 60
 _EVERY_DAY: Final = frozenset(range(7))
 _MAX_PARALLELISM: Final = 10
-_SHORT_PAUSE: Final = timedelta(minutes=2)
+SHORT_PAUSE: Final = timedelta(minutes=2)
 
 
 class PolicyChange(NamedTuple):
@@ -74,6 +74,20 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
     )
 
 
+def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]]]:
+    """Yield instructions for longer or more maintenance windows, with their results, up to all hours."""
+    single = list(_window_changes(policy))
+    yield from ((change.description, change.policy.windows) for change in single)
+    if single and single[0].codes == SHORT_OF_TIME:
+        longer = single[0]
+        for change in _window_changes(longer.policy):
+            first = "" if change.codes == SHORT_OF_TIME else f"{longer.description}, "
+            yield first + change.description, change.policy.windows
+    always = Window(policy.windows[0].timezone, _EVERY_DAY, 0, _MINUTES_PER_DAY)
+    if always not in policy.windows:
+        yield "add a daily maintenance window from 00:00 to 24:00", (*policy.windows, always)
+
+
 def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
     if not policy.rotate_ahead:
         ahead = replace(policy, rotate_ahead=True)
@@ -91,10 +105,10 @@ def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
             replace(policy, age_threshold=age),
             SHORT_OF_TIME | {causes.DUE_TOO_LATE},
         )
-    if policy.cooldown_after > _SHORT_PAUSE:
+    if policy.cooldown_after > SHORT_PAUSE:
         yield PolicyChange(
-            f"set surge.cooldownAfter to {format_manifest_duration(_SHORT_PAUSE)}",
-            replace(policy, cooldown_after=_SHORT_PAUSE),
+            f"set surge.cooldownAfter to {format_manifest_duration(SHORT_PAUSE)}",
+            replace(policy, cooldown_after=SHORT_PAUSE),
         )
 
 
@@ -131,10 +145,10 @@ def _failure_changes(policy: Policy, provisioning: timedelta) -> Iterator[Policy
             replace(policy, retry_backoff=policy.ready_timeout),
             _FAILURES,
         )
-    if failure_pause(policy) > _SHORT_PAUSE:
+    if failure_pause(policy) > SHORT_PAUSE:
         yield PolicyChange(
-            f"set surge.failurePause to {format_manifest_duration(_SHORT_PAUSE)}",
-            replace(policy, failure_pause=_SHORT_PAUSE),
+            f"set surge.failurePause to {format_manifest_duration(SHORT_PAUSE)}",
+            replace(policy, failure_pause=SHORT_PAUSE),
             _FAILURES,
         )
 

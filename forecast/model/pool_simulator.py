@@ -52,6 +52,8 @@ class PoolSimulator:
         self._rotations = Rotations(self._model, self._lives)
         self._gave_way_at: datetime | None = None
         self._is_open, self._boundary = False, obs.now
+        if assumed.explain_at is not None:
+            world.events.schedule_at(assumed.explain_at, self._lives.explain_waits)
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
         """Add the NodePool's existing nodes. Return the list to which the simulation adds the future ones."""

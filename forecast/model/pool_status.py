@@ -16,6 +16,7 @@ from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, 
 from forecast.model.fleet import Fleet
 from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
+from forecast.model.request_outcomes import RequestProgress, progress_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.candidate import Situation
@@ -87,6 +88,7 @@ class PoolStatusReport:
     """When the planned early rotations are expected to start, by NodeClaim name."""
     closed: Sequence[ClosedNode]
     planned_closings: Sequence[PlannedClosing]
+    request: RequestProgress | None
 
     @property
     def phase(self) -> Phase:
@@ -195,6 +197,7 @@ def pool_status_of(
         ahead=ahead.starts,
         closed=closed,
         planned_closings=planned_closings_of(nodes, closed, now),
+        request=progress_of(fleet, obs, nodes, is_stalled=outlook.is_stalled),
     )
 
 

@@ -7,22 +7,31 @@ fails at random.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
-from datetime import datetime
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import field, replace
+from datetime import datetime, timedelta
+from functools import partial
 
 from forecast.model import causes
+from forecast.model.attempts import TICK
+from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
+from forecast.model.request import Request
+from forecast.model.request_outcomes import Outcome, last_end, outcomes_of
+from forecast.model.request_remedy import Change, find_changes
 from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.model.simulation import simulate_until
-from hooks.rotation.checks.hazards import blocking_hazard
+from forecast.model.simulation import InitialPoolState, simulate, simulate_until
 from hooks.rotation.model.codes import Code, ObjectCode
-from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
+from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import HORIZON
@@ -33,70 +42,112 @@ from hooks.values import value_class
 
 @value_class
 class RequestEstimate:
-    """A prediction of when the rotations that a user requested will be done, and of what delays them.
+    """A prediction of when the nodes that a user requested will be gone, and of what delays them."""
 
-    ``done_by`` is None if no completion time can be predicted.
-    """
+    outcomes: Sequence[Outcome] = ()
+    by: datetime | None = None
+    """The user's deadline."""
+    obstacles: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """What delays or blocks all rotations of a NodePool, by NodePool name."""
+    changes: Sequence[Change] = ()
+    """The changes that, all together, let more nodes meet the deadline in a simulation."""
+    still_late: frozenset[str] = frozenset()
+    """The NodeClaims that miss the deadline even with the ``changes``."""
 
-    obstacles: tuple[str, ...] = ()
-    # If this time is set, all obstacles are temporary, and the time includes the wait for them.
-    done_by: datetime | None = None
-    notes: tuple[str, ...] = ()
-    """The kinds of objects that the estimate could not take into account, one sentence for each."""
+    @property
+    def late(self) -> list[Outcome]:
+        """The nodes that miss the deadline or, without a deadline, that have no predicted end."""
+        return [each for each in self.outcomes if each.is_late(self.by)]
+
+    @property
+    def done_by(self) -> datetime | None:
+        """When the last node is gone, or None if a node expires, stays or waits for a Job."""
+        is_open = any(each.how == "expired" or each.is_guess for each in self.outcomes)
+        return None if is_open else last_end(self.outcomes)
+
+
+def affected_states(
+    fleet: Fleet, request: Request, now: datetime, assumed: Assumptions
+) -> list[InitialPoolState]:
+    """Return the request's NodePools, and those that can delay them, at the start of a simulation."""
+    pools = list(filter(None, map(fleet.pool, request.pools)))
+    only = linked_pools(fleet, pools[0], now) if len(pools) == 1 else None
+    return initial_states_of(fleet, now, only, assumed.job_time) if pools else []
 
 
 def estimate_request(
-    fleet: Fleet, pool: Pool, asked: Collection[str], now: datetime
+    fleet: Fleet, request: Request, now: datetime, assumed: Assumptions, by: datetime | None = None
 ) -> RequestEstimate:
-    """Predict when the NodeClaims named in ``asked`` will be rotated, and list anything that blocks them.
+    """Predict the end of each requested node, whether or not ``fleet`` has the request's annotations yet."""
+    fleet = request.applied_to(fleet)
+    asked: defaultdict[str, list[Claim]] = defaultdict(list)
+    for claim in request.claims:
+        asked[claim.pool].append(claim)
+    names = {claim.name for claim in request.claims}
 
-    The cluster objects in ``fleet`` must already have the annotations that request these rotations.
-    """
+    def is_awaited(node: SimulatedNode) -> bool:
+        can_end = node.skip_cause is None or node.deadline is not None or node.claim.drifted
+        return can_end and node.claim.name in names
+
+    span = _span_of(request.claims, now)
+    explain_at = min(by or NEVER, now + span - TICK)
+    assumed = replace(assumed, span=span, explain_at=explain_at)
+    outcomes, changes = list[Outcome](), list[Change]()
+    states = affected_states(fleet, request, now, assumed)
+    lives = simulate_until(states, now, assumed, is_awaited)
+    unsimulated = {state.obs.pool.name: state.lives for state in states}
+    for name, claims in asked.items():
+        nodes = lives.get(name) or unsimulated.get(name, ())
+        outcomes += outcomes_of(fleet, claims, nodes, now, assumed)
+    late = frozenset(each.claim.name for each in outcomes if each.is_late(by))
+    if by is not None and late and states:
+        until_deadline = replace(assumed, span=explain_at - now + TICK, explain_at=None)
+        late_with = partial(_late_claims, asked, by, until_deadline)
+        governed = late & {claim.name for state in states for claim in state.obs.claims}
+        with suppress(ForecastTooLarge):
+            changes, still_late = find_changes(states, governed, by, late_with)
+            late = (late - governed) | still_late
+    pools = filter(None, map(fleet.pool, request.pools))
+    obstacles = {pool.name: tuple(_pool_obstacles(fleet, pool, now)) for pool in pools}
+    return RequestEstimate(outcomes, by, obstacles, changes, late)
+
+
+def _span_of(claims: Iterable[Claim], now: datetime) -> timedelta:
+    """Return how far to look ahead: until the last of the nodes has expired, but at most a year."""
+    last = max([now, *(deadline(claim) or NEVER for claim in claims)])
+    return min(last - now, HORIZON) + TICK
+
+
+def _late_claims(
+    asked: Mapping[str, Sequence[Claim]],
+    by: datetime,
+    assumed: Assumptions,
+    states: Sequence[InitialPoolState],
+) -> frozenset[str]:
+    fleet, now = states[0].fleet, states[0].obs.now
+    return frozenset(
+        outcome.claim.name
+        for pool, lives in simulate(states, now, assumed).items()
+        for outcome in outcomes_of(fleet, asked.get(pool, ()), lives, now, assumed)
+        if outcome.is_late(by)
+    )
+
+
+def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
     governance = resolve_governance(fleet.policies, pool.labels)
     policy = governance.policy
     if policy is None:
-        return RequestEstimate((_explain_missing_policy(governance),))
-
-    def is_requested(node: SimulatedNode) -> bool:
-        return node.claim.name in asked
-
+        yield _explain_missing_policy(governance)
+        return
+    # The full description of a halt also names the workloads and the images.
+    if (halt := halt_of(pool, policy)) is not None:
+        yield describe_halt(pool.name, halt)
     pauses = (
         *policy_held_by(policy, now, suspended=fleet.suspended),
         *pool_held_by(pool, policy, now),
     )
-    initial_states = initial_states_of(fleet, now, linked_pools(fleet, pool, now))
-    nodes = [node for state in initial_states for node in state.lives if is_requested(node)]
-    lasting_obstacles = (*_blocking_findings(pool, policy, now), *_never_rotated(nodes))
-    # The full description of a halt also names the workloads and the images.
-    halt = halt_of(pool, policy)
-    obstacles = (
-        *(() if halt is None else (describe_halt(pool.name, halt),)),
-        *(causes.as_sentence(pause.why) for pause in pauses if pause.word != "halted"),
-        *lasting_obstacles,
-        *_skipped_for_pods(nodes, policy, now),
-    )
-    leaving = sorted(set(asked) - {node.claim.name for node in nodes})
-    if leaving and not pool.deleting:
-        obstacles += (f"These NodeClaims are already being deleted: {format_name_list(leaving)}.",)
-    if halt or lasting_obstacles or not nodes or any(pause.until is None for pause in pauses):
-        return RequestEstimate(obstacles)
-    # Nobody knows when a protected Job finishes, and a promise must not rest on the plan's guess.
-    if any(node.load.awaits_jobs for node in nodes):
-        return RequestEstimate(obstacles)
-    results = simulate_until(initial_states, now, Assumptions(span=HORIZON), is_requested)
-    nodes = [node for node in results.get(pool.name, nodes) if is_requested(node)]
-    late = sorted(node.claim.name for node in nodes if node.missed)
-    if late:
-        why = f"These NodeClaims will expire before they can be rotated: {format_name_list(late)}."
-        return RequestEstimate((*obstacles, why))
-    ends = [node.rotation.end for node in nodes if node.rotation and node.rotation.end]
-    if len(ends) < len(nodes):
-        why = (
-            "Some of the requested nodes will not be rotated within a year. Run `noderotation plan`"
-            " to see why."
-        )
-        return RequestEstimate((*obstacles, why))
-    return RequestEstimate(obstacles, max(ends))
+    yield from (causes.as_sentence(pause.why) for pause in pauses if pause.word != "halted")
+    yield from _blocking_findings(pool, policy, now)
 
 
 def _explain_missing_policy(governance: Governance) -> str:
@@ -131,28 +182,3 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
             "can be added first. Because surge.forcefulFallback is enabled, each node is "
             "drained shortly before it expires."
         )
-
-
-def _skipped_for_pods(
-    nodes: Sequence[SimulatedNode], policy: Policy, now: datetime
-) -> Iterator[str]:
-    """Yield a message for each of the ``nodes`` that is skipped because its drain would harm a Pod."""
-    for node in nodes:
-        hazards = () if node.skip_cause else node.load.hazards_at(now)
-        hazard = blocking_hazard(hazards, policy, node.claim, now, last_chance=False)
-        if hazard is not None:
-            yield f"NodeClaim {node.claim.name} is skipped for now. {causes.with_period(hazard.detail)}"
-
-
-def _never_rotated(nodes: Sequence[SimulatedNode]) -> Iterator[str]:
-    """Yield one message for each lasting reason to skip some of the ``nodes``, such as do-not-disrupt.
-
-    The message gives the reason and the names of the affected NodeClaims.
-    """
-    skipped = defaultdict(list)
-    for node in nodes:
-        if node.skip_cause is not None:
-            skipped[node.skip_cause.code].append(node.claim.name)
-    for code, claims in skipped.items():
-        listed = format_name_list(sorted(claims))
-        yield f"These NodeClaims cannot be rotated because {causes.meaning(code)}: {listed}."

@@ -9,7 +9,7 @@ from typing import Literal
 
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
@@ -45,6 +45,8 @@ class Assumptions:
     working_zone: str | None = None
     # Whether to save time by planning early rotations less often, as is always done in a large NodePool.
     quick: bool = False
+    # When to record why each existing node is still waiting.
+    explain_at: datetime | None = None
 
     def surge_time(self, policy: Policy) -> timedelta:
         """Return the assumed time from the start of a rotation until the new node is Ready."""
@@ -199,6 +201,8 @@ class SimulatedNode:
     missed: bool = False
     cause: Cause | None = None
     """The reason, if any, why the node misses its deadline or needs a fallback rotation (no successor)."""
+    wait_cause: Cause | None = None
+    """Why the node still waits at :attr:`Assumptions.explain_at`."""
     later_cause: Cause | None = None
     """The reason, if any, why an existing node will expire after the end of the forecast period."""
     node_name: str = ""
@@ -257,14 +261,3 @@ class SimulatedNode:
         if self.drift is not None:
             return self.drift.has_capacity
         return self.rotation is not None and self.rotation.mode is Mode.SURGE
-
-    def gone_at(self, drain_time: timedelta) -> datetime | None:
-        """Return when the node's drain ends, or None if the node stays or the drain never ends.
-
-        ``drain_time`` is how long the drain after an expiry takes if no Pod blocks it.
-        """
-        if replacement := self.rotation or self.drift:
-            return replacement.end
-        grace = duration_or_none(self.claim.termination_grace_period)
-        length = grace if self.load.held else drain_time
-        return None if self.turn is None or length is None else add_clamped(self.turn, length)

@@ -6,8 +6,11 @@ The hook server never uses this module. The hook server's own API calls are in
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
 from typing import Self, TypeAlias
 
 from hooks import names
@@ -20,6 +23,7 @@ from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Res
 from hooks.cluster.responses import Json
 from hooks.cluster.sweep import SweepResult, sweep_all
 from hooks.cluster.throttling import Retries
+from hooks.cluster.transport import Request
 from hooks.cluster.verbs import ApiClient
 
 ComputeAnnotations: TypeAlias = Callable[[Json], Mapping[str, str | None]]
@@ -67,6 +71,24 @@ class AdminClient:
         """Return the NodeClaims of the named NodePool, or all NodeClaims if ``pool`` is None."""
         return self._list(NODECLAIMS, pool)
 
+    def read_nodepool(self, name: str) -> Json:
+        """Return the named NodePool, or raise NotFound."""
+        with _naming_valid_names(NODEPOOLS):
+            return self.connection.get(NODEPOOLS.object_path(name))
+
+    def read_nodeclaim(self, name: str) -> Json:
+        """Return the named NodeClaim, or raise NotFound."""
+        with _naming_valid_names(NODECLAIMS):
+            return self.connection.get(NODECLAIMS.object_path(name))
+
+    def server_time(self) -> datetime | None:
+        """Return the time on the API server, which sets creation timestamps, or None if it sends none."""
+        response = self.connection.send(Request("GET", f"{self.connection.host}/version", {}))
+        try:
+            return parsedate_to_datetime(response.headers.get("Date", "")).replace(tzinfo=UTC)
+        except ValueError:
+            return None
+
     def get_nodeclaim(self, name: str) -> Json | None:
         """Return the named NodeClaim, or None if it does not exist."""
         return ApiClient(self.connection).get_nodeclaim(name)
@@ -95,12 +117,18 @@ class AdminClient:
         def make_patch(current: Json) -> list[Json]:
             return build_patch(current, annotations=wanted(current))
 
-        try:
+        with _naming_valid_names(kind):
             path = kind.object_path(name)
             current = self.connection.get(path)
             patch_with_retries(self.connection, path, current, make_patch, MAX_PATCH_ATTEMPTS)
-        except NotFound as error:
-            # Users often pass the name of a RotationPolicy or a Node instead of a NodePool or a NodeClaim.
-            raise NotFound(
-                f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
-            ) from error
+
+
+@contextmanager
+def _naming_valid_names(kind: Resource) -> Iterator[None]:
+    try:
+        yield
+    except NotFound as error:
+        # Users often pass the name of a RotationPolicy or a Node instead of a NodePool or a NodeClaim.
+        raise NotFound(
+            f"{error}. Run 'kubectl get {kind.plural}' to list the valid names."
+        ) from error

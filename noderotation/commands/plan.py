@@ -6,6 +6,8 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import click
@@ -13,13 +15,15 @@ import click
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
-from noderotation.console import print_text, to_json
+from noderotation.console import print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
+from noderotation.flags.request_preview import PreviewFlags, preview, preview_flags
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
+from noderotation.output import rollout
 from noderotation.output.json_output import plan_json
 from noderotation.output.text import plan_text
 
@@ -34,6 +38,7 @@ _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 )
 @forecast_flags
 @question_flags
+@preview_flags
 @what_if_flags
 @comparison_flags
 @output_flag(
@@ -50,7 +55,7 @@ def command(
     source: Source,
     assumed: Assumptions,
     output: str,
-    pool: str | None,
+    asked: PreviewFlags,
     node: str | None,
     workload: str | None,
     next_window: bool,
@@ -63,16 +68,33 @@ def command(
 
     The exit status is 1 if a node will expire before its RotationPolicy rotates it, or if the plan
     reports a problem that stops all rotations in a NodePool. With --pool, --node, --workload or
-    --next-window, only the selected nodes count.
+    --next-window, only the selected nodes count. With --rotate-image or --by, it is 1 if a requested
+    node is late or is never replaced.
     """
+    pool = asked.pool
     is_narrowed = next_window or (pool, node, workload) != (None, None, None)
     if is_narrowed and output in {"html", "svg"}:
         raise click.UsageError(
             f"--output {output} always shows the whole cluster. Use --output text, json or markdown"
             " with --pool, --node, --workload and --next-window."
         )
+    is_about_request = output in {"text", "json"} and not (next_window or node or workload)
+    if asked.by is not None and not is_about_request:
+        raise click.UsageError(
+            "--by needs --output text or json, and cannot be combined with --node, --workload or"
+            " --next-window."
+        )
     with _progress_reporter() as progress:
-        result = build_report(*read_snapshot(source), assumed, progress)
+        snapshot, now = read_snapshot(source)
+        if answer := preview(asked, snapshot, now, assumed):
+            snapshot = replace(snapshot, fleet=answer.request.applied_to(snapshot.fleet))
+        forecast = partial(build_report, snapshot, now, assumed, progress)
+        result = answer if answer and is_about_request else forecast()
+    if isinstance(result, rollout.Answer):
+        fields = plan_json(forecast()) if output == "json" else {}
+        text = rollout.as_text(result, complete=complete)
+        print_result(output, {**fields, "request": rollout.as_json(result)}, text)
+        raise click.exceptions.Exit(1 if result.estimate.late else 0)
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
         from noderotation.page.document import render_html, render_svg  # noqa: PLC0415

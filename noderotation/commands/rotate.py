@@ -1,193 +1,285 @@
 """Implement ``noderotation rotate``, which requests that nodes be rotated in the next maintenance windows.
 
-The command only writes the ``due-before`` annotation on a NodePool or the ``due`` annotation on a
-NodeClaim. The rotations still wait for a maintenance window, must pass the usual safety checks, and run in
+The command only writes the ``due-before`` annotation on NodePools and the ``due`` annotation on
+NodeClaims. The rotations still wait for a maintenance window, must pass the usual safety checks, and run in
 the usual order.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, tzinfo
+from functools import partial
+from typing import NamedTuple
 
 import click
 
-from forecast.model.linked_pools import linked_pools
-from forecast.model.request_estimate import RequestEstimate, estimate_request
+from forecast.model.fleet import Fleet
+from forecast.model.request import (
+    Request,
+    Selectors,
+    UnknownImageError,
+    build_request,
+    requested_claims,
+)
+from forecast.model.request_estimate import RequestEstimate, affected_states, estimate_request
+from forecast.model.simulated_node import Assumptions
 from hooks import names
 from hooks.cluster.admin import AdminClient
-from hooks.cluster.errors import ClusterError
+from hooks.cluster.errors import ClusterError, NotFound, Refused
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
-from hooks.protocol.karpenter import parse_nodeclaim
-from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
-from noderotation.console import InputError, print_result
-from noderotation.flags.shared import cluster_flags
+from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.zones import load_zone
+from noderotation.console import InputError, print_result, print_text
+from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
+from noderotation.flags.request import deadline_flag, parse_created_before, parse_deadline
+from noderotation.flags.shared import cluster_flags, grouped
+from noderotation.flags.values import zone_flag
 from noderotation.inputs.access import Access
-from noderotation.inputs.cluster_reading import OnDemandReader
+from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
+from noderotation.output import rollout
+
+
+class _Wish(NamedTuple):
+    """The nodes that the user wants replaced, by when, and the time zone of the answer."""
+
+    selectors: Selectors
+    by: datetime | None
+    zone: tzinfo
+
+
+def _parse_wish(
+    *,
+    pool: str | None,
+    all_pools: bool,
+    claim: str | None,
+    images: tuple[str, ...],
+    drifted: bool,
+    created_before: str | None,
+    by: str | None,
+    timezone: str,
+) -> _Wish:
+    if claim is None:
+        require_pool_choice(pool, all_pools=all_pools)
+    elif pool is not None or all_pools:
+        raise click.UsageError(
+            "--claim already names the node. Remove the NodePool's name and --all-pools."
+        )
+    now, zone = datetime.now(UTC), load_zone(timezone)
+    before = parse_created_before(created_before, now, zone)
+    return _Wish(
+        Selectors(pool, claim, images, drifted, before), parse_deadline(by, now, zone), zone
+    )
 
 
 @click.command(name="rotate")
-@click.argument("pool", required=False)
+@pool_choice_flags
+@click.option(
+    "--image",
+    "images",
+    metavar="ID",
+    multiple=True,
+    help="Select the nodes with this image, as in the NodeClaim's status.imageID. Repeatable.",
+)
+@click.option("--drifted", is_flag=True, help="Select the nodes that Karpenter reports as Drifted.")
 @click.option(
     "--created-before",
     metavar="TIME",
-    help="Request the rotation of every node in the NodePool that was created before this RFC 3339 time.",
+    help="Select the nodes created before this time. Write now, an RFC 3339 time, or a date, which"
+    " means 00:00.",
 )
 @click.option("--claim", metavar="NAME", help="Request the rotation of this NodeClaim only.")
+@deadline_flag
+@zone_flag(
+    default="UTC", show_default=True, help="The time zone in which times are read and shown."
+)
+@click.option("--dry-run", is_flag=True, help="Show the result, but change nothing.")
 @click.option(
     "--cancel",
     is_flag=True,
-    help="Cancel an earlier rotation request for the NodePool, or for the NodeClaim that you name "
-    "with --claim.",
+    help="Cancel all earlier requests for the NodePool, for all NodePools, or for the NodeClaim.",
 )
+@click.option("--all", "complete", is_flag=True, help="Print everything, instead of one screen.")
 @cluster_flags
+@grouped("wish", _parse_wish)
 def command(
     *,
-    pool: str | None,
-    created_before: str | None,
-    claim: str | None,
+    wish: _Wish,
+    dry_run: bool,
     cancel: bool,
+    complete: bool,
     access: Access,
     output: str,
 ) -> None:
     """Request that nodes be rotated in the next maintenance windows.
 
     Use this command to replace nodes early, for example because their image has a CVE. Name a NodePool
-    (POOL) together with --created-before, or name one NodeClaim with --claim. The rotations still wait for
-    a maintenance window, and still respect PodDisruptionBudgets.
+    (POOL) or give --all-pools, and select nodes with --image, --drifted or --created-before. A node must
+    match all of these flags that you give. Nodes that are created later are never selected.
+
+    The rotations still wait for a maintenance window, and still respect PodDisruptionBudgets.
     """
-    if (pool is None) == (claim is None):
-        raise click.UsageError(
-            "Specify either a NodePool (POOL) or a NodeClaim (--claim), but not both."
-        )
-    if claim is not None:
-        if created_before is not None:
-            raise click.UsageError(
-                "--created-before applies to a NodePool, and cannot be combined with --claim."
-            )
-        with access.connect() as cluster:
-            fields, text = _request_claim(cluster, claim, cancel=cancel)
-        print_result(output, {"nodeClaim": claim, "due": not cancel, **fields}, text)
-        return
-    if (created_before is None) != cancel:
-        raise click.UsageError(
-            "For a NodePool, specify either --created-before TIME or --cancel, but not both."
-        )
-    before = None if created_before is None else _parse_created_before(created_before)
+    selectors, by, zone = wish
+    _check_combination(selectors, cancel=cancel, has_deadline=by is not None)
     with access.connect() as cluster:
-        fields, text = _request_pool(cluster, str(pool), before)
-    print_result(
-        output,
-        {"nodePool": pool, "createdBefore": before, **fields},
-        text,
-    )
-
-
-def _parse_created_before(text: str) -> datetime:
-    time = parse_timestamp(text)
-    if not isinstance(time, datetime):
-        raise click.UsageError(
-            f"--created-before {text!r} is not an RFC 3339 time with a time zone. An example of a valid"
-            " time is 2026-01-31T09:00:00Z."
-        )
-    # Creation timestamps and the annotation have whole seconds. Round up, because rounding down would
-    # miss the NodeClaims created earlier in the same second.
-    time = add_clamped(time.replace(microsecond=0), timedelta(seconds=1 if time.microsecond else 0))
-    if time > datetime.now(UTC):
-        # Each successor node would also be due, so nodes would be rotated repeatedly until that time.
-        raise click.UsageError(
-            "--created-before must not be in the future, because the new nodes would then be rotated"
-            " again and again until that time."
-        )
-    return time
-
-
-def _request_pool(cluster: AdminClient, pool: str, before: datetime | None) -> tuple[Json, str]:
-    stamp = None if before is None else format_timestamp(before)
-    cluster.annotate_nodepool(pool, lambda _: {names.DUE_BEFORE: stamp})
-    if before is None:
-        return {"nodeClaims": []}, f"NodePool {pool} no longer has a rotation request."
-    claims = [parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims(pool)]
-    due = sorted(claim.name for claim in claims if claim.created < before and not claim.deleting)
-    forecast = _forecast_request(cluster, pool, due)
-    text = (
-        f"Requested the rotation of the nodes in NodePool {pool} that were created before {stamp}"
-        f" ({len(due)} of {len(claims)} nodes)."
-    )
-    return {"nodeClaims": due, **_as_json(forecast)}, _as_text(text, forecast)
-
-
-def _request_claim(cluster: AdminClient, name: str, *, cancel: bool) -> tuple[Json, str]:
-    pool = ""
-
-    def compute_annotations(claim_json: Json) -> dict[str, str | None]:
-        nonlocal pool
-        claim = parse_named(parse_nodeclaim, "NodeClaim", claim_json)
-        pool = claim.pool
-        if not cancel and claim.deleting:
-            raise click.ClickException(
-                f"NodeClaim {name} is already being deleted, so it cannot be rotated."
+        server_time = cluster.server_time() or datetime.now(UTC)
+        fleet = _read_nodeclaims(cluster, selectors)
+        if cancel:
+            print_result(output, *_cancel(cluster, fleet, selectors, dry_run=dry_run))
+            return
+        request = _request_of(selectors, fleet, server_time)
+        if selectors.created_before is not None:
+            selectors = replace(
+                selectors, created_before=min(selectors.created_before, server_time)
             )
-        return {names.DUE: None if cancel else names.TRUE}
-
-    cluster.annotate_nodeclaim(name, compute_annotations)
-    if cancel:
-        return {}, f"NodeClaim {name} no longer has a rotation request."
-    forecast = (
-        _forecast_request(cluster, pool, [name])
-        if pool
-        else RequestEstimate(
-            ("The NodeClaim does not belong to a NodePool, so it will not be rotated.",)
-        )
-    )
-    return _as_json(forecast), _as_text(f"Requested the rotation of NodeClaim {name}.", forecast)
-
-
-def _forecast_request(cluster: AdminClient, pool: str, requested: list[str]) -> RequestEstimate:
-    """Predict when the ``requested`` NodeClaims will have been rotated, and what delays or blocks them.
-
-    If the cluster cannot be read, the result describes the error and no exception is raised.
-    """
-    notes, now = list[str](), datetime.now(UTC)
-    try:
-        reader = OnDemandReader(Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"}))
-        if pool not in reader.snapshot.fleet.node_pools:
-            return RequestEstimate((f"NodePool {pool} does not exist.",))
-        # Finding the linked NodePools reads most objects, and is much faster to repeat than the estimate.
-        reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[pool], now))
-        estimate = reader.answer(
-            lambda fleet: estimate_request(fleet, fleet.node_pools[pool], frozenset(requested), now)
-        )
-    except (ClusterError, InputError) as error:
-        # The annotation that requests the rotations is already written, so the command must not fail.
-        why = (
-            "The request is saved, but the command could not check whether anything will delay the "
-            f"rotation: {error}"
-        )
-        return RequestEstimate((why,))
-    return replace(estimate, notes=tuple(notes))
+        if not dry_run:
+            for line in rollout.warning_lines(request):
+                print_text(line, err=output == "json")
+            _save(cluster, request, selectors.created_before or server_time)
+        notes, estimate, failure = list(request.notes), RequestEstimate(), ""
+        try:
+            estimate = _estimate(cluster, request, by, notes)
+        except (ClusterError, InputError) as error:
+            if dry_run:
+                raise
+            # The annotations are already written, so the command must not fail.
+            failure = (
+                "The request is saved, but the command could not check whether anything will delay"
+                f" the rotation: {error}"
+            )
+    answer = rollout.Answer(selectors, request, estimate, zone, dry_run, notes, failure)
+    print_result(output, rollout.as_json(answer), rollout.as_text(answer, complete=complete))
 
 
-def _as_json(forecast: RequestEstimate) -> Json:
-    return {
-        "obstacles": forecast.obstacles,
-        "doneBy": forecast.done_by,
-        **({"notes": forecast.notes} if forecast.notes else {}),
+def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool) -> None:
+    flags = {
+        "--image": selectors.images,
+        "--drifted": selectors.drifted,
+        "--created-before": selectors.created_before,
     }
+    given = next((flag for flag, value in flags.items() if value), None)
+    if given and selectors.claim is not None:
+        raise click.UsageError(
+            f"{given} applies to a NodePool, and cannot be combined with --claim."
+        )
+    if cancel and (given or has_deadline):
+        raise click.UsageError(
+            f"--cancel withdraws every request, however its nodes were selected. Remove {given or '--by'}."
+        )
+    if not (given or cancel or selectors.claim is not None):
+        raise click.UsageError(
+            "Select the nodes to rotate: add --image ID, --drifted or --created-before TIME. For every"
+            " node, add `--created-before now`."
+        )
 
 
-def _as_text(confirmation: str, forecast: RequestEstimate) -> str:
-    lines = [
-        confirmation,
-        "The following may delay or prevent the rotation:"
-        if forecast.obstacles
-        else "Rotations start only while a maintenance window is open.",
-    ]
-    lines += [f"  {obstacle}" for obstacle in forecast.obstacles]
-    if forecast.done_by is not None:
-        done_by = format_timestamp(forecast.done_by)
-        lines.append(f"If no rotation fails, the request will be completed by about {done_by}.")
-    lines += [f"note: {note}" for note in forecast.notes]
-    return "\n".join(lines)
+def _read_nodeclaims(cluster: AdminClient, selectors: Selectors) -> Fleet:
+    """Read only the NodePools and NodeClaims, so that a request needs no permission for other kinds."""
+    parse_claim = partial(parse_named, parse_nodeclaim, "NodeClaim")
+    if selectors.claim is None:
+        name = selectors.pool
+        items = cluster.list_nodepools() if name is None else [cluster.read_nodepool(name)]
+        pools = [parse_named(parse_nodepool, "NodePool", item) for item in items]
+        claims = list(map(parse_claim, cluster.list_nodeclaims(name)))
+    else:
+        pools, claims = [], [parse_claim(cluster.read_nodeclaim(selectors.claim))]
+        # The rest of the NodePool only adds evidence about the image of new nodes.
+        with suppress(Refused):
+            claims += map(parse_claim, cluster.list_nodeclaims(claims[0].pool))
+    return Fleet((), {pool.name: pool for pool in pools}, {c.name: c for c in claims}, {})
+
+
+def _request_of(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
+    if selectors.claim is not None and fleet.claims[selectors.claim].deleting:
+        raise click.ClickException(
+            f"NodeClaim {selectors.claim} is already being deleted, so it cannot be rotated."
+        )
+    try:
+        return build_request(selectors, fleet, now)
+    except UnknownImageError as error:
+        raise click.ClickException(str(error)) from None
+
+
+def _save(cluster: AdminClient, request: Request, created_before: datetime) -> None:
+    def with_cutoff(current: Json) -> dict[str, str]:
+        pool = parse_named(parse_nodepool, "NodePool", current)
+        return {names.DUE_BEFORE: format_timestamp(request.cutoff_of(pool))}
+
+    def save_pool(name: str) -> None:
+        if name in request.cutoffs:
+            cluster.annotate_nodepool(name, with_cutoff)
+        unmarked = (c for c in request.marked if c.pool == name and not c.due_requested)
+        _set_due(cluster, unmarked, names.TRUE)
+
+    try:
+        change_pools(request.pools, save_pool)
+    except click.ClickException as error:
+        raise click.ClickException(
+            f"{error.message} To leave out the nodes that are created in the meantime, use"
+            f" `--created-before {format_timestamp(created_before)}`."
+        ) from error
+
+
+def _set_due(cluster: AdminClient, claims: Iterable[Claim], value: str | None) -> None:
+    """Set or remove the ``due`` annotation, unless the NodeClaim is gone or another one has its name."""
+
+    def annotations(uid: str, current: Json) -> dict[str, str | None]:
+        return {names.DUE: value} if current["metadata"].get("uid") == uid else {}
+
+    for done, claim in enumerate(claims):
+        try:
+            with suppress(NotFound):
+                cluster.annotate_nodeclaim(claim.name, partial(annotations, claim.uid))
+        except ClusterError as error:
+            if not done:
+                raise
+            raise ClusterError(
+                f"{error} (at NodeClaim {claim.name}, after changing {done} of the NodePool's NodeClaims)"
+            ) from error
+
+
+def _cancel(
+    cluster: AdminClient, fleet: Fleet, selectors: Selectors, *, dry_run: bool
+) -> tuple[Json, str]:
+    marked = [c for c in fleet.claims.values() if c.due_requested and selectors.match(c)]
+    with_cutoff = {pool.name for pool in fleet.pools() if pool.due_before is not None}
+
+    def cancel_pool(name: str) -> None:
+        if name in with_cutoff:
+            cluster.annotate_nodepool(name, lambda _: {names.DUE_BEFORE: None})
+        _set_due(cluster, (claim for claim in marked if claim.pool == name), None)
+
+    pools = sorted(with_cutoff | {claim.pool for claim in marked})
+    if not dry_run:
+        change_pools(pools, cancel_pool)
+    if selectors.claim is None:
+        claims = [claim for pool in fleet.pools() for claim in requested_claims(fleet, pool)]
+        return rollout.cancellation(selectors, pools, claims, dry_run=dry_run)
+    claim = fleet.claims[selectors.claim]
+    with suppress(ClusterError):
+        pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(claim.pool))
+        if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
+            return {"nodeClaim": claim.name, "due": False, "dueWithNodePool": True}, (
+                f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
+                f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
+            )
+    return rollout.cancellation(selectors, pools, marked, dry_run=dry_run)
+
+
+def _estimate(
+    cluster: AdminClient, request: Request, by: datetime | None, notes: list[str]
+) -> RequestEstimate:
+    now, assumed = datetime.now(UTC).replace(microsecond=0), Assumptions()
+    listing = Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"})
+    if len(request.pools) > 1:
+        return estimate_request(read_all_pools(listing).fleet, request, now, assumed, by)
+    reader = OnDemandReader(listing)
+    # The initial states need most objects, and are much faster to repeat than the estimate.
+    reader.answer(lambda fleet: affected_states(fleet, request, now, assumed))
+    return reader.answer(lambda fleet: estimate_request(fleet, request, now, assumed, by))

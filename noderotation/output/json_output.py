@@ -20,6 +20,7 @@ from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
+from noderotation.output.rollout import progress_json
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
@@ -174,6 +175,7 @@ def status_json(
                 "left": status.left,
                 "willExpire": status.missing,
                 "doneAt": status.done,
+                **({"request": progress_json(status.request)} if status.request else {}),
                 **_safety_fields(status),
                 **_ahead_fields(status),
                 **closing.status_fields(status),

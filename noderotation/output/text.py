@@ -24,6 +24,7 @@ from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_lines
 from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.pod_risks import risk_blocks
+from noderotation.output.rollout import progress_lines
 from noderotation.wrapping import fit_lines, terminal_width
 
 if TYPE_CHECKING:
@@ -196,7 +197,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
         for status in pools
     ]
     lines = table_lines(header, rows) or ["There are no NodePools."]
-    lines = [*_halt_lines(pools), *lines]
+    lines = [*_halt_lines(pools), *progress_lines(pools), *lines]
     for status in pools:
         details = list(_details(status, now, is_only_pool=len(pools) == 1))
         if details:

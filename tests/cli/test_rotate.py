@@ -9,7 +9,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding
-from tests.cluster.standin import Reply, StandIn
+from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import CLAIMS, NODES, POOLS, Json, claim, node, ours, pool
 
 BEFORE = "2026-11-10T00:00:00Z"
@@ -21,12 +21,15 @@ NO_POLICY = (
     " matches the NodePool's labels."
 )
 REQUESTED = "Requested the rotation of NodeClaim api-1."
-OBSTACLES = "The following may delay or prevent the rotation:"
-ESTIMATE = "If no rotation fails, the request will be completed by about "
+ESTIMATE = "If no rotation fails, the last node will be gone at about "
 UNCHECKED = (
     "The request is saved, but the command could not check whether anything will delay the "
     "rotation: "
 )
+
+
+def _flat(text: str) -> str:
+    return " ".join(text.split())
 
 
 @pytest.fixture(autouse=True)
@@ -44,22 +47,24 @@ def _world(server: StandIn) -> None:
 def test_a_pool(server: StandIn, run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE)
     assert (done.exit_code, done.stderr) == (0, "")
-    assert done.stdout == (
-        f"Requested the rotation of the nodes in NodePool api that were created before {BEFORE}"
-        f" (2 of 4 nodes).\n{OBSTACLES}\n  {NO_POLICY}\n"
+    assert _flat(done.stdout).startswith(
+        f"Requested the rotation of 2 nodes created before {BEFORE} in NodePool api (and 1 already"
+        " being deleted)."
     )
+    assert NO_POLICY in _flat(done.stdout)
     assert annotations_of(server, POOL) == {"own/key": "1", **ours(due_before=BEFORE)}
 
 
 def test_a_pool_as_json(run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE, "--output", "json")
-    assert json.loads(done.stdout) == {
+    released = {
         "nodePool": "api",
         "createdBefore": BEFORE,
         "nodeClaims": ["api-1", "api-2"],
-        "obstacles": [NO_POLICY],
+        "obstacles": [NO_POLICY, "Will not be replaced: api-4. The node's drain is blocked."],
         "doneBy": None,
     }
+    assert {key: json.loads(done.stdout)[key] for key in released} == released
 
 
 @pytest.mark.parametrize(
@@ -67,6 +72,8 @@ def test_a_pool_as_json(run: Run) -> None:
     [
         ("2026-11-10T09:00:00+09:00", BEFORE),
         ("2026-11-10T00:00:00.000Z", BEFORE),
+        ("2026-11-10", BEFORE),
+        ("2026-11-10T00:00:00", BEFORE),
         # Rounding down would miss what was created in that very second.
         ("2026-11-10T00:00:00.5Z", "2026-11-10T00:00:01Z"),
     ],
@@ -90,7 +97,8 @@ def test_the_request_of_a_pool_is_taken_back(server: StandIn, run: Run) -> None:
 
 def test_one_claim(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-1")
-    assert (done.exit_code, done.stdout) == (0, f"{REQUESTED}\n{OBSTACLES}\n  {NO_POLICY}\n")
+    assert (done.exit_code, done.stdout.splitlines()[0]) == (0, REQUESTED)
+    assert NO_POLICY in _flat(done.stdout)
     assert annotations_of(server, CLAIM) == ours(due="true")
     done = run("rotate", "--claim", "api-1", "--cancel", "--output", "json")
     assert json.loads(done.stdout) == {"nodeClaim": "api-1", "due": False}
@@ -113,14 +121,18 @@ def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
 @pytest.mark.parametrize(
     ("words", "says"),
     [
-        ([], "either a NodePool (POOL) or a NodeClaim (--claim)"),
-        (["api", "--claim", "api-1"], "either a NodePool (POOL) or a NodeClaim (--claim)"),
-        (["api"], "specify either --created-before TIME or --cancel"),
-        (["api", "--cancel", "--created-before", BEFORE], "--cancel, but not both"),
+        ([], "Name a NodePool, or add --all-pools"),
+        (["--image", "old"], "Name a NodePool, or add --all-pools"),
+        (["api", "--all-pools", "--drifted"], "Remove one of the two"),
+        (["api", "--claim", "api-1"], "--claim already names the node"),
+        (["api"], "add --image ID, --drifted or --created-before TIME"),
+        (["--all-pools", "--by", "2d"], "add --image ID, --drifted or --created-before TIME"),
+        (["api", "--cancel", "--created-before", BEFORE], "Remove --created-before"),
+        (["api", "--cancel", "--image", "old"], "Remove --image"),
         (["--claim", "api-1", "--created-before", BEFORE], "cannot be combined with --claim"),
-        (["api", "--created-before", "yesterday"], "is not an RFC 3339 time with a time zone"),
-        (["api", "--created-before", "2026-11-10T00:00:00"], "is not an RFC 3339 time"),
-        (["api", "--created-before", "2026-11-10"], "is not an RFC 3339 time with a time zone"),
+        (["api", "--created-before", "yesterday"], "'yesterday' is not a time. Write now, a date"),
+        (["api", "--drifted", "--by", "2020-01-03"], "23:59 UTC, which is in the past"),
+        (["api", "--drifted", "--by", "soon"], "'soon' is not a time. Write a day such as friday"),
         (["api", "--created-before", "2926-11-10T00:00:00Z"], "must not be in the future"),
         (["api", "--created-before", "9999-12-31T23:59:59.5Z"], "must not be in the future"),
     ],
@@ -177,24 +189,16 @@ def test_it_says_by_when(server: StandIn, run: Run) -> None:
     told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
     end = datetime.fromisoformat(told["doneBy"])
     assert (told["obstacles"], end.isoweekday(), end > datetime.now(UTC)) == ([], 6, True)
-    assert (
-        f"while a maintenance window is open.\n{ESTIMATE}"
-        in run("rotate", "--claim", "api-1").stdout
-    )
+    assert ESTIMATE in run("rotate", "--claim", "api-1").stdout
 
 
 def test_it_knows_of_the_hook_server_and_the_nodes(server: StandIn, run: Run) -> None:
     _govern(server, heldBy="NODEROTATION_SUSPEND")
     server.put(NODES, node("node-of-api-1", {"karpenter.sh/do-not-disrupt": "true"}))
-    assert run("rotate", "--claim", "api-1").stdout.splitlines() == [
-        REQUESTED,
-        OBSTACLES,
-        "  The hook server is suspended (NODEROTATION_SUSPEND is true).",
-        (
-            "  These NodeClaims cannot be rotated because the Node has the annotation"
-            " karpenter.sh/do-not-disrupt: api-1."
-        ),
-    ]
+    text = _flat(run("rotate", "--claim", "api-1").stdout)
+    assert "The hook server is suspended (NODEROTATION_SUSPEND is true)." in text
+    assert "api-1. The Node has the annotation karpenter.sh/do-not-disrupt." in text
+    assert "`kubectl annotate node node-of-api-1 karpenter.sh/do-not-disrupt-`" in text
     note = (
         "No rotation starts in NodePool api, because the hook server is suspended"
         " (NODEROTATION_SUSPEND is true)"
@@ -206,7 +210,7 @@ def test_a_request_stands_without_the_right_to_read_policies(server: StandIn, ru
     server.rules.append(forbidding("GET", POLICIES))
     done = run("rotate", "--claim", "api-1")
     assert (done.exit_code, annotations_of(server, CLAIM)) == (0, ours(due="true"))
-    assert UNCHECKED in done.stdout
+    assert UNCHECKED in _flat(done.stdout)
 
 
 def test_no_time_is_promised_without_the_permission_to_list_nodes(
@@ -258,3 +262,124 @@ def test_a_busy_api_server_causes_a_note_on_standard_error(server: StandIn, run:
     assert set(done.stderr.splitlines()) == {
         "note: The API server is busy (HTTP 429). Trying again in 0s (retry 1 of 5)."
     }
+
+
+def _imaged(name: str, image: str, *, drifted: bool = True, created: str = BEFORE) -> Json:
+    made = claim(name, of=name.partition("-")[0], created=created)
+    states = {"Ready": True, "Drifted": drifted}
+    conditions = [{"type": kind, "status": str(state)} for kind, state in states.items()]
+    made["status"] |= {"imageID": image, "conditions": conditions}
+    return made
+
+
+@pytest.fixture
+def fleet(server: StandIn) -> StandIn:
+    _govern(server)
+    server.objects = {path: each for path, each in server.objects.items() if CLAIMS not in path}
+    server.put(POOLS, pool("db"), pool("web"))
+    server.put(
+        CLAIMS,
+        _imaged("api-1", "old", created="2026-11-01T00:00:00Z"),
+        _imaged("api-2", "new", drifted=False),
+        _imaged("db-1", "old"),
+        _imaged("db-2", "old"),
+        _imaged("web-1", "older"),
+    )
+    return server
+
+
+def _annotated(server: StandIn) -> str:
+    metas = (each["metadata"] for each in server.objects.values())
+    return " ".join(sorted(m["name"] for m in metas if "noderotation.io/due" in str(m)))
+
+
+@pytest.mark.parametrize(
+    ("flags", "annotated"),
+    [
+        ("--all-pools --image old", "api-1 db-1 db-2"),
+        ("db --image old", "db-1 db-2"),
+        ("--all-pools --image new --image older", "api-2 web-1"),
+        ("--all-pools --image new --image older --drifted", "web-1"),
+        ("--all-pools --drifted --created-before 2026-11-05", "api-1"),
+        ("--all-pools --created-before 2026-11-05", "api"),
+        ("--all-pools --created-before now", "api db web"),
+        ("--all-pools --image new --drifted", ""),
+    ],
+)
+def test_a_request_is_previewed_saved_and_cancelled(
+    fleet: StandIn, run: Run, flags: str, annotated: str
+) -> None:
+    preview = json.loads(run("rotate", *flags.split(), "--dry-run", "-o", "json").stdout)
+    assert fleet.writes() == []
+    real = json.loads(run("rotate", *flags.split(), "-o", "json").stdout)
+    for key in ("nodeClaims", "obstacles", "warnings"):
+        assert preview[key] == real[key]
+    assert run("rotate", "--all-pools", "--cancel", "--dry-run").exit_code == 0
+    assert _annotated(fleet) == annotated
+    assert run("rotate", "--all-pools", "--cancel").exit_code == 0
+    assert _annotated(fleet) == ""
+
+
+def test_cancelling_one_pool_leaves_the_others(fleet: StandIn, run: Run) -> None:
+    run("rotate", "--all-pools", "--image", "old")
+    run("rotate", "db", "--created-before", "now")
+    assert "will still be rotated" in run("rotate", "--claim", "db-1", "--cancel").stdout
+    run("rotate", "db", "--cancel")
+    assert _annotated(fleet) == "api-1"
+
+
+def test_an_unknown_image_gets_the_images_that_exist(fleet: StandIn, run: Run) -> None:
+    done = run("rotate", "--all-pools", "--image", "old", "--image", "odl")
+    assert (done.exit_code, fleet.writes()) == (1, [])
+    assert "'odl'. The nodes have these images: old (3 nodes), new (1 node), older" in done.stderr
+
+
+def test_a_failure_halfway_names_the_changed_pools(fleet: StandIn, run: Run) -> None:
+    fleet.rules.append(forbidding("PATCH", f"{CLAIMS}/db-2"))
+    done = run("rotate", "--all-pools", "--drifted")
+    assert (done.exit_code, _annotated(fleet)) == (1, "api-1 db-1")
+    assert "NodePools changed: api\nNodePools still to do: db, web\n" in done.stderr
+    assert "at NodeClaim db-2, after changing 1" in done.stderr
+    fleet.rules.clear()
+    fleet.seen.clear()
+    fleet.put(CLAIMS, _imaged("api-9", "old", created=datetime.now(UTC).strftime("%FT%TZ")))
+    advised = done.stderr.split("`")[1].split()
+    assert run("rotate", "--all-pools", "--drifted", *advised).exit_code == 0
+    assert fleet.writes() == [("PATCH", f"{CLAIMS}/db-2"), ("PATCH", f"{CLAIMS}/web-1")]
+
+
+def test_the_warning_about_the_image_comes_before_any_write(fleet: StandIn, run: Run) -> None:
+    fleet.rules.append(forbidding("PATCH", f"{CLAIMS}/api-2"))
+    done = run("rotate", "api", "--image", "new")
+    assert done.exit_code == 1
+    assert "will probably get the same image, new" in _flat(done.stdout)
+
+
+def test_a_nodeclaim_that_is_gone_or_recreated_is_left_alone(fleet: StandIn, run: Run) -> None:
+    def replace_claims(seen: Seen) -> None:
+        if seen.method == "PATCH":
+            fleet.objects[f"{CLAIMS}/db-1"]["metadata"]["uid"] = "another"
+            fleet.objects.pop(f"{CLAIMS}/db-2", None)
+
+    fleet.rules.append(replace_claims)
+    assert run("rotate", "--all-pools", "--image", "old").exit_code == 0
+    assert _annotated(fleet) == "api-1"
+
+
+@pytest.mark.parametrize("given", ["now", "2026-11-10T00:05:00Z"])
+def test_a_fast_local_clock_does_not_select_later_nodes(
+    fleet: StandIn, run: Run, monkeypatch: pytest.MonkeyPatch, given: str
+) -> None:
+    header = "http.server.BaseHTTPRequestHandler.date_time_string"
+    monkeypatch.setattr(header, lambda _: "Tue, 10 Nov 2026 00:00:00 GMT")
+    run("rotate", "api", "--created-before", given)
+    assert annotations_of(fleet, POOL)["noderotation.io/due-before"] == BEFORE
+    # This NodeClaim exists, but was created in the very second of the request.
+    assert _annotated(fleet) == "api api-2"
+
+
+def test_a_new_request_does_not_shrink_an_earlier_one(server: StandIn, run: Run) -> None:
+    run("rotate", "api", "--created-before", BEFORE)
+    done = run("rotate", "api", "--created-before", "2026-11-05")
+    assert annotations_of(server, POOL)["noderotation.io/due-before"] == BEFORE
+    assert f"created before {BEFORE} still applies" in _flat(done.stdout)

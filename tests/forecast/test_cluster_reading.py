@@ -16,7 +16,9 @@ from random import Random
 import pytest
 
 from forecast.model.fleet import Fleet
+from forecast.model.request import Selectors, build_request
 from forecast.model.request_estimate import RequestEstimate, estimate_request
+from forecast.model.simulated_node import Assumptions
 from hooks.cluster.admin import AdminClient
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
@@ -176,12 +178,9 @@ def test_the_estimate_of_rotate_matches_that_of_a_simulation_of_all_pools(
     monkeypatch.setattr(listing, "_NARROW_SHARE", math.inf)
 
     def estimate(fleet: Fleet) -> RequestEstimate:
-        due = {
-            claim.name
-            for claim in fleet.claims_of("web")
-            if NOW - claim.created > timedelta(days=12)
-        }
-        return estimate_request(fleet, fleet.node_pools["web"], due, NOW)
+        fleet.claims_of("web")
+        old = Selectors("web", created_before=NOW - timedelta(days=12))
+        return estimate_request(fleet, build_request(old, fleet, NOW), NOW, Assumptions())
 
     with (
         serving(random_cluster(seed)) as server,

@@ -10,7 +10,9 @@ from typing import Any
 import pytest
 
 from forecast.model.fleet import Fleet
+from forecast.model.request import Request, Selectors
 from forecast.model.request_estimate import RequestEstimate, estimate_request
+from forecast.model.simulated_node import Assumptions
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -20,6 +22,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import Failures, Move, Revision
 from hooks.rotation.model.selectors import Selector
+from noderotation.output.rollout import Answer, as_json
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
@@ -34,13 +37,19 @@ SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
 
 
 def _outlook(seen: Observation, asked: str, *pods: Pod) -> RequestEstimate:
-    claims = {c.name: replace(c, due_requested=c.name in asked) for c in seen.claims}
+    claims = {claim.name: claim for claim in seen.claims}
     nodes = {name: Node(name, ready=True) for name in claims} | {n.name: n for n in seen.nodes}
     on_node = {pod.node_name: (pod,) for pod in pods}
     fleet = Fleet(
         seen.policies, {"api": seen.pool}, claims, nodes, on_node, suspended=seen.suspended
     )
-    return estimate_request(fleet, seen.pool, set(asked), seen.now)
+    chosen = tuple(claims[name] for name in asked)
+    return estimate_request(fleet, Request(chosen, marked=chosen), seen.now, Assumptions())
+
+
+def _obstacles(estimate: RequestEstimate) -> Any:
+    answer = Answer(Selectors("api"), Request(()), estimate, UTC, is_preview=False)
+    return as_json(answer)["obstacles"]
 
 
 def _pool(**changes: Any) -> Observation:
@@ -72,7 +81,7 @@ def _first(**changes: Any) -> Observation:
 def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> None:
     ahead = _outlook(seen, asked)
     assert ahead.done_by == datetime.fromisoformat(f"2026-12-{end}Z")
-    assert len(ahead.obstacles) == obstacles
+    assert len(_obstacles(ahead)) == obstacles
 
 
 @pytest.mark.parametrize(
@@ -82,7 +91,10 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (replace(SEEN, policies=(POLICY, replace(POLICY, name="other"))), "nightly and other"),
         (replace(SEEN, policies=(InvalidPolicy("bad", (), Selector()),)), "bad is invalid"),
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
-        (replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)), "do-not-disrupt: a."),
+        (
+            replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)),
+            "a. The Node has the annotation karpenter.sh/do-not-disrupt",
+        ),
         (
             replace(_policy(fallback=True), pool=replace(POOL, static=True)),
             "shortly before it expires",
@@ -90,13 +102,13 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_policy(suspend=True), "nightly is suspended"),
         (_policy(dry_run=True), "nightly is in dry-run mode"),
         (_pool(freeze=Malformed("true")), "freeze has the invalid value 'true'"),
-        (_pool(freeze=NOW.replace(year=9999)), "expire before they can be rotated: a, b"),
+        (_pool(freeze=NOW.replace(year=9999)), "expire before being rotated (2 nodes): a, b"),
         (
             replace(
                 _pool(freeze=NOW.replace(year=9999), expire_after=None),
                 claims=tuple(replace(claim, expire_after=None) for claim in CLAIMS),
             ),
-            "within a year",
+            "Will not be replaced (2 nodes): a, b",
         ),
         (
             _pool(failures=Failures(1, NOW, Move("z", NOW, new=Revision("ami-bad")))),
@@ -105,24 +117,21 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_pool(expire_after=DAY), "Raise expireAfter"),
         (_pool(static=True), "a replacement node cannot be provisioned first"),
         (_pool(limits={"cpu": Fraction(0)}), "Raise spec.limits"),
-        (_first(ready=False), "not Ready: a"),
-        (
-            replace(SEEN, nodes=(Node("a", deleting=True), Node("b", deleting=True))),
-            "already being deleted: a, b",
-        ),
+        (_first(ready=False), "a. The Node is not Ready"),
+        (_first(deleting_since=NOW - DAY), "a. The node's drain is blocked"),
     ],
 )
 def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, says: str) -> None:
     ahead = _outlook(seen, "ab")
     assert ahead.done_by is None
-    assert says in ahead.obstacles[-1]
+    assert says in " ".join(_obstacles(ahead))
 
 
 @pytest.mark.parametrize(
     ("kind", "outlook", "done_by"),
     [
-        ("ReplicaSet", "if it is about to expire", date(2026, 12, 29)),
-        ("Job", "while the Pod is running and protected", None),
+        ("ReplicaSet", "Will be drained by force", date(2026, 12, 29)),
+        ("Job", "Blocked for now", None),
     ],
 )
 def test_a_protected_pod_is_named_and_counts_in_the_estimate(
@@ -130,15 +139,18 @@ def test_a_protected_pod_is_named_and_counts_in_the_estimate(
 ) -> None:
     pod = Pod("web", "shop", node_name="a", controller_kind=kind, do_not_disrupt="true")
     ahead = _outlook(_first(termination_grace_period=5 * MINUTE), "a", pod)
-    assert ahead.obstacles[0].startswith(
-        "NodeClaim a is skipped for now. Pod shop/web has karpenter.sh/do-not-disrupt"
-    )
-    assert outlook in ahead.obstacles[0]
+    assert _obstacles(ahead) == [f"{outlook}: a. Pod shop/web has karpenter.sh/do-not-disrupt."]
     assert (ahead.done_by and ahead.done_by.date()) == done_by
 
 
 def test_nothing_was_asked_for() -> None:
-    assert _outlook(SEEN, "") == RequestEstimate()
+    ahead = _outlook(SEEN, "")
+    assert (ahead.done_by, _obstacles(ahead)) == (None, [])
+
+
+def test_a_node_that_is_being_deleted_is_gone_after_its_drain() -> None:
+    ahead = _outlook(replace(SEEN, nodes=(Node("a", deleting=True),)), "a")
+    assert (ahead.outcomes[0].how, ahead.done_by) == ("deleted", NOW + 10 * MINUTE)
 
 
 def test_nodes_that_share_a_workload_go_one_after_the_other_as_in_a_plan() -> None:

@@ -1,0 +1,164 @@
+"""Turn a user's rotation request into the NodeClaims that it selects and the annotations that record it.
+
+``rotate``, its dry run and ``plan --rotate-image`` all use this module, so they select the same nodes.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import field, replace
+from datetime import datetime
+from typing import Final
+
+from forecast.model.fleet import Fleet
+from forecast.wording import counted
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.due import is_requested
+from hooks.values import value_class
+
+_DRIFT_WITHOUT_IMAGE: Final = frozenset(
+    {"NodePoolDrifted", "RequirementsDrifted", "SecurityGroupDrift", "SubnetDrift"}
+)
+"""The reasons of a Drifted condition that say nothing about the image."""
+_MAX_IMAGES_NAMED: Final = 20
+
+
+class UnknownImageError(ValueError):
+    """No node has an image that the user has named. The message lists the images that exist."""
+
+
+@value_class
+class Selectors:
+    """The conditions that a NodeClaim must all meet. It needs only one of the ``images``."""
+
+    pool: str | None = None
+    claim: str | None = None
+    images: tuple[str, ...] = ()
+    drifted: bool = False
+    created_before: datetime | None = None
+
+    def match(self, claim: Claim) -> bool:
+        """Return whether the NodeClaim meets every condition."""
+        return (
+            self.pool in {None, claim.pool}
+            and self.claim in {None, claim.name}
+            and (not self.images or claim.revision.image in self.images)
+            and (claim.drifted or not self.drifted)
+            and (self.created_before is None or claim.created < self.created_before)
+        )
+
+
+@value_class
+class Request:
+    """The NodeClaims that a user wants replaced, and the annotations that make them due."""
+
+    claims: tuple[Claim, ...]
+    """The selected NodeClaims, including those that are already being deleted."""
+    cutoffs: Mapping[str, datetime] = field(default_factory=dict)
+    """The time for the ``due-before`` annotation, by NodePool name."""
+    marked: tuple[Claim, ...] = ()
+    """The NodeClaims that get the ``due`` annotation."""
+    warnings: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+
+    @property
+    def pools(self) -> list[str]:
+        """The names of the NodePools that the request affects."""
+        return sorted({*self.cutoffs, *(claim.pool for claim in self.claims)})
+
+    def cutoff_of(self, pool: Pool) -> datetime:
+        """Return the NodePool's new ``due-before`` time, which never shrinks an earlier request."""
+        earlier, cutoff = pool.due_before, self.cutoffs[pool.name]
+        return max(earlier, cutoff) if isinstance(earlier, datetime) else cutoff
+
+    def applied_to(self, fleet: Fleet) -> Fleet:
+        """Return the cluster's objects with the annotations of this request."""
+        marked = {(claim.name, claim.uid) for claim in self.marked}
+        pools = {
+            name: replace(pool, due_before=self.cutoff_of(pool)) if name in self.cutoffs else pool
+            for name, pool in fleet.node_pools.items()
+        }
+        claims = {
+            name: replace(claim, due_requested=True) if (name, claim.uid) in marked else claim
+            for name, claim in fleet.claims.items()
+        }
+        return replace(fleet, node_pools=pools, claims=claims)
+
+
+def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
+    """Return the request for the NodeClaims that exist in ``fleet``. ``now`` is the cluster's own time.
+
+    Raise :class:`UnknownImageError` if no node has one of the images.
+    """
+    scope = [c for _, c in sorted(fleet.claims.items()) if selectors.pool in {None, c.pool}]
+    _require_images(selectors, scope)
+    claims, cutoffs = tuple(filter(selectors.match, scope)), {}
+    if selectors.created_before is not None and not (selectors.images or selectors.drifted):
+        # A later time would also select the nodes that are created after the request.
+        cutoff = min(selectors.created_before, now.replace(microsecond=0))
+        pools = {selectors.pool, *(claim.pool for claim in claims)}
+        cutoffs = {name: cutoff for name in fleet.node_pools if name in pools}
+    notes = [
+        f"An earlier request for the nodes of NodePool {name} created before"
+        f" {format_timestamp(earlier)} still applies. To withdraw it, run"
+        f" `noderotation rotate {name} --cancel`."
+        for name, cutoff in cutoffs.items()
+        if isinstance(earlier := fleet.node_pools[name].due_before, datetime) and earlier > cutoff
+    ]
+    if selectors.images and (unknown := [c.name for c in scope if not c.revision.image]):
+        notes.append(
+            "These NodeClaims have no status.imageID yet, so the request leaves them out:"
+            f" {format_name_list(unknown)}."
+        )
+    staying = [claim for claim in claims if not claim.deleting]
+    marked = tuple(c for c in staying if c.created >= cutoffs.get(c.pool, c.created))
+    warnings = _same_image_warnings(staying, scope, by_image=bool(selectors.images))
+    return Request(claims, cutoffs, marked, tuple(warnings), tuple(notes))
+
+
+def requested_claims(fleet: Fleet, pool: Pool) -> list[Claim]:
+    """Return the NodePool's NodeClaims to which a ``due`` or ``due-before`` annotation applies."""
+    without_trial = replace(pool, failures=None)
+    return [claim for claim in fleet.claims_of(pool.name) if is_requested(without_trial, claim)]
+
+
+def _require_images(selectors: Selectors, claims: Iterable[Claim]) -> None:
+    counts = Counter(claim.revision.image for claim in claims if claim.revision.image)
+    missing = " or ".join(repr(image[:300]) for image in selectors.images if image not in counts)
+    if missing:
+        where = f" of NodePool {selectors.pool}" if selectors.pool else ""
+        found = [f"{image} ({counted(count, 'node')})" for image, count in counts.most_common()]
+        hint = (
+            f"The nodes{where} have these images: {format_name_list(found, _MAX_IMAGES_NAMED)}."
+            if found
+            else f"No NodeClaim{where} has a status.imageID."
+        )
+        raise UnknownImageError(f"No node{where} has the image {missing}. {hint}")
+
+
+def _same_image_warnings(
+    selected: Iterable[Claim], claims: Sequence[Claim], *, by_image: bool
+) -> Iterator[str]:
+    """Yield a warning for each image of the ``selected`` nodes that Karpenter appears to still launch."""
+    witnesses: defaultdict[str, list[Claim]] = defaultdict(list)
+    for pool, image in sorted({(c.pool, c.revision.image) for c in selected if c.revision.image}):
+        peers = [c for c in claims if c.pool == pool and c.revision.image and not c.deleting]
+        newest = max((c for c in peers if c.revision.image == image), key=lambda c: c.created)
+        # Another instance type can have another image all along, for its architecture or its GPU.
+        is_superseded = any(
+            c.created > newest.created and c.instance_type == newest.instance_type for c in peers
+        )
+        other_drift = any(reason in _DRIFT_WITHOUT_IMAGE for *_, reason in newest.conditions)
+        if not is_superseded and (not newest.drifted or (by_image and other_drift)):
+            witnesses[image].append(newest)
+    for image, found in witnesses.items():
+        pools = format_name_list([claim.pool for claim in found])
+        yield (
+            f"New nodes in NodePool{'s' * (len(found) > 1)} {pools} will probably get the same image,"
+            f" {image}, because Karpenter reports no image drift on {found[0].name}. For a new image,"
+            " update the node class first."
+        )

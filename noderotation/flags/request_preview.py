@@ -1,0 +1,80 @@
+"""Preview a rotation request for ``noderotation plan --rotate-image`` and ``plan --by``."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final, NamedTuple
+
+import click
+
+from forecast.model.request import (
+    Request,
+    Selectors,
+    UnknownImageError,
+    build_request,
+    requested_claims,
+)
+from forecast.model.request_estimate import estimate_request
+from forecast.model.simulated_node import Assumptions
+from forecast.snapshot import Snapshot
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.policy.zones import load_zone
+from noderotation.flags.request import deadline_flag, parse_deadline
+from noderotation.flags.shared import combined, grouped
+from noderotation.output.rollout import Answer
+
+
+class PreviewFlags(NamedTuple):
+    """The flags of ``plan`` that describe a rotation request."""
+
+    pool: str | None
+    images: tuple[str, ...]
+    by: str | None
+
+
+preview_flags: Final = combined(
+    click.option(
+        "--rotate-image",
+        "images",
+        metavar="ID",
+        multiple=True,
+        help="Preview `noderotation rotate --image ID` for all NodePools, or for --pool. Repeatable.",
+    ),
+    deadline_flag,
+    grouped("asked", PreviewFlags),
+)
+
+
+def preview(
+    asked: PreviewFlags, snapshot: Snapshot, now: datetime, assumed: Assumptions
+) -> Answer | None:
+    """Return what ``rotate --dry-run`` would answer, or None if neither flag was given.
+
+    A deadline without images applies to the requests that the cluster already has.
+    """
+    selectors, by = Selectors(asked.pool, images=asked.images), asked.by
+    if not selectors.images and by is None:
+        return None
+    fleet, zone = snapshot.fleet, load_zone(assumed.working_zone or "UTC")
+    deadline = parse_deadline(by, now, zone)
+    pools = [pool for pool in fleet.pools() if selectors.pool in {None, pool.name}]
+    if selectors.pool is not None and not pools:
+        raise click.BadParameter(
+            f"There is no NodePool named {selectors.pool[:253]!r}. The NodePools are:"
+            f" {format_name_list(list(fleet.node_pools))}.",
+            param_hint="--pool",
+        )
+    if selectors.images:
+        try:
+            request = build_request(selectors, fleet, now)
+        except UnknownImageError as error:
+            raise click.BadParameter(str(error), param_hint="--rotate-image") from None
+    else:
+        request = Request(tuple(claim for pool in pools for claim in requested_claims(fleet, pool)))
+    if not request.claims:
+        raise click.UsageError(
+            "--by checks a rotation request, but no node has one. To preview one, add --rotate-image ID."
+        )
+    estimate = estimate_request(fleet, request, now, assumed, deadline)
+    notes = [*request.notes, *(str(note) for note in snapshot.inputs.notes if note.topic is None)]
+    return Answer(selectors, request, estimate, zone, is_preview=True, notes=notes)
