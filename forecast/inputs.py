@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from typing import Literal
 
 from typing_extensions import override
@@ -27,6 +28,12 @@ class Note:
     @override
     def __str__(self) -> str:
         return self.text
+
+
+def pools_lacking_claims(pools: Iterable[Pool], claims: Iterable[Claim]) -> list[str]:
+    """Return the names of the NodePools whose status counts more nodes than they have among ``claims``."""
+    counts = Counter(claim.pool for claim in claims)
+    return [pool.name for pool in pools if pool.used.get("nodes", 0) > counts[pool.name]]
 
 
 @value_class

@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from datetime import datetime, timedelta
+from typing import IO
 
 import click
+from typing_extensions import override
 
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.wrapping import fit_lines, terminal_width
@@ -16,6 +18,25 @@ class InputError(click.ClickException):
     """An input file cannot be opened or is invalid. The command exits with status 2, as for a usage error."""
 
     exit_code = 2
+
+
+class CannotTell(InputError):
+    """The input lacks so much that any answer would mislead. The message takes the place of the answer."""
+
+    @override
+    def show(self, file: IO[str] | None = None) -> None:
+        print_text(self.message, err=True)
+
+
+def print_caveat(text: str) -> None:
+    """Print on standard error what the coming answer cannot tell, once even if the input is read again."""
+    context = click.get_current_context(silent=True)
+    printed = set() if context is None else context.meta.setdefault(__name__, set())
+    if text not in printed:
+        printed.add(text)
+        # This erases a progress message. click leaves the codes out unless it writes to a terminal.
+        click.echo("\x1b[G\x1b[K", err=True, nl=False)
+        print_text(text, err=True)
 
 
 def print_text(text: str, *, err: bool = False) -> None:

@@ -18,10 +18,9 @@ from forecast.history.archive import Archive
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge, Verdict
 from forecast.history.period import EPOCH, Period
 from forecast.history.unknowns import (
-    MISSING_INPUT,
+    MISSING_CLAIMS,
     SUCCESSOR_NOT_RECORDED,
     Unknown,
-    about_nodes,
     missing_kind,
     unknowns_of,
 )
@@ -163,13 +162,13 @@ class ImageQuestion:
     def _doubts(self, gaps: Sequence[Unknown]) -> Iterator[Unknown]:
         if "NodeClaim" in self.archive.missing_kinds:
             yield missing_kind("NodeClaim")
-        elif nodes := [node.name for node in self.archive.fleet.nodes_without_claim()]:
-            yield about_nodes(MISSING_INPUT, "The input has a Node but no NodeClaim for", nodes)
         for gap in gaps:
             if self._is_past:
                 if _reaches(gap, self.period.until) and gap != missing_kind("NodeClaim"):
                     yield gap
-            elif gap.code == SUCCESSOR_NOT_RECORDED and self._may_still_run(gap.objects):
+            elif gap.code == MISSING_CLAIMS or (
+                gap.code == SUCCESSOR_NOT_RECORDED and self._may_still_run(gap.objects)
+            ):
                 yield gap
 
     def _may_still_run(self, successors: Sequence[str]) -> bool:

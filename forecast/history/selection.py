@@ -8,7 +8,7 @@ from forecast.history.archive import Archive
 from forecast.history.incidents import PoolIncident, incidents_of
 from forecast.history.node_ages import NodeAge, known_nodes, node_ages
 from forecast.history.period import Period
-from forecast.history.unknowns import MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
+from forecast.history.unknowns import MISSING_CLAIMS, MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
 from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
 from hooks.protocol.suggestions import closest_names
@@ -112,6 +112,7 @@ def select_history(
             for each in unknowns_of(archive, period, node_ages(archive, period))
             # A list of records does not depend on NodeClaims or on NodePools without a policy.
             if (each.code, each.objects) != (MISSING_INPUT, ("NodeClaim",))
+            and each.code != MISSING_CLAIMS
             and (each.code != NO_POLICY or filters.pools)
         ],
         notes,

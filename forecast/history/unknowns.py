@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from forecast.history.archive import Archive
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge
 from forecast.history.period import EPOCH, Period, format_age
+from forecast.inputs import pools_lacking_claims
 from forecast.model.causes import with_period
 from forecast.wording import counted
 from hooks import names
@@ -27,6 +28,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.values import value_class
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
+MISSING_CLAIMS: Final = "MissingNodeClaims"
 MISSING_INPUT: Final = "MissingInput"
 NO_INVENTORY: Final = "NoInventory"
 NO_POLICY: Final = "NoPolicy"
@@ -77,6 +79,7 @@ def unknowns_of(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> li
     """Return what is not known about the period, the most serious first. ``ages`` are the known nodes."""
     found = [
         *_missing_kinds(archive),
+        *_missing_claims(archive),
         *_invalid_objects(archive, period),
         *_pools_without_inventory(archive, period),
         *_gaps(archive, period),
@@ -109,6 +112,21 @@ def missing_kind(kind: str) -> Unknown:
     """Return what is not known because the input has no objects of this kind."""
     message = f"The input contains no {kind}, so {_CONSEQUENCES[kind]}."
     return Unknown(MISSING_INPUT, message, objects=(kind,))
+
+
+def _missing_claims(archive: Archive) -> Iterator[Unknown]:
+    """Yield a gap if the Nodes or the NodePools in the files show that NodeClaims were left out."""
+    fleet = archive.fleet
+    if "NodeClaim" in archive.complete_kinds:
+        return
+    if nodes := [node.name for node in fleet.nodes_without_claim()]:
+        text = "The input has a Node but no NodeClaim for"
+        yield _about_nodes(MISSING_CLAIMS, text, nodes, timedelta.max)
+    elif pools := pools_lacking_claims(fleet.pools(), fleet.claims.values()):
+        message = (
+            f"The input lacks NodeClaims that these NodePools count: {format_name_list(pools)}."
+        )
+        yield Unknown(MISSING_CLAIMS, message)
 
 
 def _invalid_objects(archive: Archive, period: Period) -> Iterator[Unknown]:
@@ -286,11 +304,11 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
     if bounded:
         longest = format_age(max(age.ended_by - age.seen_at for age in bounded))
         text = f"The time of the end is uncertain, by up to {longest}, for"
-        yield about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
+        yield _about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
     if "NodeClaim" in archive.missing_kinds:
         return
     if gone := [age.node.node_claim for age in ages if age.state == NOT_RECORDED]:
-        yield about_nodes("EndNotRecorded", "The NodeClaim is gone without a record for", gone)
+        yield _about_nodes("EndNotRecorded", "The NodeClaim is gone without a record for", gone)
     known = {age.node.node_claim for age in ages} | {""}
     successors = [
         record.successor.node_claim
@@ -303,7 +321,7 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
     ]
     if successors:
         text = "Only a rotation's record, which names the node as its successor, remains of"
-        yield about_nodes(SUCCESSOR_NOT_RECORDED, text, successors, timedelta.max)
+        yield _about_nodes(SUCCESSOR_NOT_RECORDED, text, successors, timedelta.max)
 
 
 def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
@@ -320,10 +338,10 @@ def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
         if len(numbers) <= max(numbers) - lowest:
             incomplete.append(node.node_claim)
     if incomplete:
-        yield about_nodes(ATTEMPT_NOT_RECORDED, "An earlier attempt has no record for", incomplete)
+        yield _about_nodes(ATTEMPT_NOT_RECORDED, "An earlier attempt has no record for", incomplete)
 
 
-def about_nodes(
+def _about_nodes(
     code: str, text: str, claims: Iterable[str], hidden_age: timedelta = timedelta(0)
 ) -> Unknown:
     """Return a gap whose message is ``text``, followed by the number and the first names of the nodes."""

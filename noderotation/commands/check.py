@@ -5,7 +5,9 @@ from __future__ import annotations
 import click
 
 from forecast.check_report import build_check_report
-from noderotation.console import print_result
+from forecast.inputs import pools_lacking_claims
+from hooks.rotation.model.name_lists import format_name_list
+from noderotation.console import print_caveat, print_result
 from noderotation.flags.shared import input_flags
 from noderotation.inputs.check_inputs import read_inputs
 from noderotation.inputs.source import Source
@@ -32,6 +34,11 @@ def command(*, source: Source, strict: bool, output: str) -> None:
     """
     now = parse_at_flag(source.at)
     inputs = read_inputs(source)
+    if source.files and (lacking := pools_lacking_claims(inputs.pools, inputs.claims)):
+        print_caveat(
+            "Cannot tell whether the existing nodes are rotated in time, because the files lack"
+            f" NodeClaims of these NodePools: {format_name_list(lacking)}."
+        )
     check_report = build_check_report(inputs, now)
     advice = consolidation_advice(inputs, now)
     print_result(output, as_json(check_report, advice), as_text(check_report, advice))

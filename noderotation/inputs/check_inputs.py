@@ -25,10 +25,7 @@ from noderotation.console import InputError
 from noderotation.inputs.documents import (
     Document,
     Json,
-    files_of,
     mapping_at,
-    read_documents,
-    source_of,
     text_at,
 )
 from noderotation.inputs.policy_manifest import ignored_settings
@@ -68,13 +65,8 @@ def is_suspended(policies: Iterable[Json]) -> bool:
 
 
 def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
-    objects: list[Document] = []
     notes: list[str] = []
-    for path, listed in files_of(source.files, recursive=source.recursive):
-        in_file = list(read_documents(path, listed=listed, note=note or notes.append))
-        objects += in_file
-        if not in_file:
-            notes.append(f"No Kubernetes object was found in {source_of(path)}.")
+    objects = list(source.documents(note or notes.append, allow_empty=True))
     by_kind, ignored = _group_by_kind(objects)
     if not by_kind[0]:
         details = "".join(f" {note}" for note in (*ignored, *notes))
@@ -244,7 +236,10 @@ def _checked_kind(document: Document) -> str:
         # The user named the folder rather than this file, so the caller ignores the object.
         if document.listed:
             return ""
-        raise InputError(f"{document.source}: The input contains an object without a kind.")
+        raise InputError(
+            f"{document.source}: The input contains an object without a kind. Pass Kubernetes"
+            " objects, or Helm values that have `policies`."
+        )
     if kind not in _VERSIONS:
         return kind
     group, supported_version = _VERSIONS[kind]

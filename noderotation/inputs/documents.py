@@ -82,7 +82,11 @@ def source_of(path: str) -> str:
 
 
 def read_documents(
-    path: str, *, listed: bool = False, note: Callable[[str], None] = print_note
+    path: str,
+    *,
+    listed: bool = False,
+    note: Callable[[str], None] = print_note,
+    on_empty: Callable[[str], None] = lambda _: None,
 ) -> Iterator[Document]:
     """Yield every Kubernetes object in a file or in standard input, including the items of Lists and arrays.
 
@@ -90,6 +94,7 @@ def read_documents(
     called with a sentence about any text that is skipped, such as a warning from kubectl.
 
     Raise :class:`InputError` with the file's name if the file cannot be opened or parsed, or is too large.
+    Pass that name to ``on_empty`` if the file has no document at all, not even a List without items.
     """
     source = source_of(path)
     try:
@@ -97,9 +102,13 @@ def read_documents(
             values = parse_values(
                 read_text(file, MAX_JSON_BYTES), lambda text: note(f"{source}: {text}")
             )
+        is_empty = True
         for line, value in values:
+            is_empty = is_empty and value is None
             for each in () if value is None else _objects_in(value, line):
                 yield from _unpack_lists(Document(source, each, listed))
+        if is_empty:
+            on_empty(source)
     except OSError as error:
         raise InputError(f"{source}: {error.strerror or error}") from None
     except UnusableText as error:

@@ -15,7 +15,7 @@ from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
 from noderotation.inputs.cluster_reading import gc_disabled, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
-from noderotation.inputs.partial_input import partial_input_notes
+from noderotation.inputs.partial_input import check_completeness
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
 
@@ -68,7 +68,7 @@ def _from_files(source: Source, notes: list[str]) -> Snapshot:
             f" NodePool, such as the output of `{DUMP_COMMAND}`."
             + "".join(f"\nnote: {note}" for note in notes)
         )
-    notes += [*partial_input_notes(loaded.fleet), *source.subfolder_notes()]
+    notes += [*check_completeness(loaded.fleet), *source.subfolder_notes()]
     return loaded
 
 

@@ -15,7 +15,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
-from noderotation.console import InputError
+from noderotation.console import CannotTell
 from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.cluster_reading import gc_disabled
 from noderotation.inputs.documents import STDIN, Document, files_of, source_of
@@ -74,11 +74,12 @@ def saved_by(source: Source) -> datetime:
 
 
 def _from_files(source: Source, notes: list[str]) -> Archive:
-    archive = parse_archive(source.documents(notes.append), ", ".join(map(source_of, source.files)))
+    origin = ", ".join(map(source_of, source.files))
+    archive = parse_archive(source.documents(notes.append), origin)
     if archive.missing_kinds >= {*_HISTORY_KINDS, "NodeClaim"}:
-        raise InputError(
-            f"No {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
-            f" {', '.join(source.files)}. Pass the output of `{DUMP_COMMAND}`."
+        raise CannotTell(
+            f"Cannot tell: no {names.RECORD_KIND}, {names.INVENTORY_KIND} or NodeClaim was found in"
+            f" {origin}. Pass the output of `{DUMP_COMMAND}`."
         )
     notes += source.subfolder_notes()
     return archive

@@ -6,19 +6,61 @@ A forecast of such a part looks better than the truth, because a Pod that is mis
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from forecast.inputs import pools_lacking_claims
 from forecast.model.fleet import Fleet
 from forecast.wording import counted
 from hooks import names
 from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodes import Node
+from noderotation.console import CannotTell, print_caveat
 
 
-def partial_input_notes(fleet: Fleet) -> Iterator[str]:
-    """Yield a note for each sign that the files lack some of the cluster's Pods, Nodes or NodeClaims."""
-    if fleet.claims:
-        yield from _pod_notes(fleet)
-        yield from _node_notes(fleet)
+def check_completeness(fleet: Fleet) -> list[str]:
+    """Return a note for each sign that the files lack objects, and print a caveat that names their kinds.
+
+    Raise CannotTell if the files show that a NodePool has nodes, but contain none of its NodeClaims.
+    """
+    claimed = {claim.pool for claim in fleet.claims.values()}
+    unclaimed = [
+        node
+        for node in fleet.nodes_without_claim()
+        if node.labels[names.NODEPOOL_LABEL] in fleet.node_pools
+        and node.ready
+        and not node.deleting
+    ]
+    undercounted = pools_lacking_claims(fleet.pools(), fleet.claims.values())
+    # The status of a NodePool lags behind, so on its own it proves nothing about a single NodePool.
+    in_use = {node.labels[names.NODEPOOL_LABEL] for node in unclaimed}.union(
+        () if claimed else undercounted
+    )
+    if pools := sorted(in_use - claimed):
+        raise CannotTell(
+            f"Cannot tell when nodes are replaced: the files have no NodeClaims for the running nodes of"
+            f" {counted(len(pools), 'NodePool')} ({format_name_list(pools)}). Add the output of"
+            " `kubectl get nodeclaims -o json` as another file."
+        )
+    if not fleet.claims:
+        print_caveat("Cannot tell when nodes are replaced: the files contain no NodeClaims.")
+        return []
+    by_kind = {
+        "Pods": list(_pod_notes(fleet)),
+        "Nodes": list(_node_notes(fleet)),
+        "NodeClaims": list(_claim_notes(unclaimed, undercounted)),
+    }
+    lacking = [kind for kind, notes in by_kind.items() if notes]
+    is_dump = fleet.controllers or any(claim.resource_version for claim in fleet.claims.values())
+    if is_dump and not fleet.pods and "Pods" not in lacking:
+        lacking.append("Pods")
+    if claimed - {"", *fleet.node_pools}:
+        lacking.append("NodePools")
+    if lacking:
+        print_caveat(
+            f"Cannot tell for the whole cluster: the files seem to lack {', '.join(lacking)}."
+        )
+    return [note for notes in by_kind.values() for note in notes]
 
 
 def _pod_notes(fleet: Fleet) -> Iterator[str]:
@@ -60,16 +102,17 @@ def _node_notes(fleet: Fleet) -> Iterator[str]:
             f"({join_first(without_node)}), so the forecast treats those nodes as not Ready. Export "
             "all Nodes together with the NodeClaims."
         )
-    without_claim = [
-        node.name
-        for node in fleet.nodes_without_claim()
-        if node.labels[names.NODEPOOL_LABEL] in fleet.node_pools
-        and node.ready
-        and not node.deleting
-    ]
-    if without_claim:
+
+
+def _claim_notes(unclaimed: Sequence[Node], undercounted: Sequence[str]) -> Iterator[str]:
+    if without_claim := [node.name for node in unclaimed]:
         yield (
             f"The input lacks the NodeClaims of {counted(len(without_claim), 'Node')} "
             f"({join_first(without_claim)}), so the forecast leaves those nodes out. Export all "
             "NodeClaims together with the Nodes."
+        )
+    elif undercounted:
+        yield (
+            f"The status of {counted(len(undercounted), 'NodePool')} ({format_name_list(undercounted)}) "
+            "counts more nodes than the input has NodeClaims. The forecast leaves the other nodes out."
         )

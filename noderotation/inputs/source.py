@@ -12,9 +12,17 @@ from typing import TYPE_CHECKING, Final
 import click
 from typing_extensions import override
 
-from noderotation.console import InputError
+from noderotation.console import CannotTell, InputError, print_caveat
 from noderotation.inputs.access import Access
-from noderotation.inputs.documents import STDIN, Document, files_of, read_documents, subfolders
+from noderotation.inputs.documents import (
+    STDIN,
+    Document,
+    files_of,
+    read_documents,
+    source_of,
+    subfolders,
+)
+from noderotation.inputs.helm_values import with_helm_policies
 from noderotation.inputs.times import VALID_YEARS, parse_at_flag
 
 if TYPE_CHECKING:
@@ -50,10 +58,19 @@ class Source(Access):
             return None
         return newest if abs(now - newest) > _STALE_AFTER and newest.year in VALID_YEARS else None
 
-    def documents(self, note: Callable[[str], None]) -> Iterator[Document]:
-        """Yield the objects in the files, and call ``note`` with a sentence about any skipped text."""
-        for path, listed in files_of(self.files, recursive=self.recursive):
-            yield from read_documents(path, listed=listed, note=note)
+    def documents(
+        self, note: Callable[[str], None], *, allow_empty: bool = False
+    ) -> Iterator[Document]:
+        """Yield the objects in the files, and call ``note`` with a sentence about any skipped text.
+
+        Unless ``allow_empty`` is set, raise CannotTell if the user has named an empty file.
+        """
+        objects = (
+            document
+            for path, listed in files_of(self.files, recursive=self.recursive)
+            for document in _read_file(path, note, listed=listed, allow_empty=allow_empty)
+        )
+        return with_helm_policies(objects, note)
 
     def subfolder_notes(self) -> list[str]:
         """Return a note for each subfolder that is not read."""
@@ -92,3 +109,20 @@ class Source(Access):
                 min(max(_MIN_POLL_PAUSE, _POLL_PAUSE_FACTOR * (time.monotonic() - started)), 60)
             )
             iteration += 1
+
+
+def _read_file(
+    path: str, note: Callable[[str], None], *, listed: bool, allow_empty: bool
+) -> Iterator[Document]:
+    def on_empty(name: str) -> None:
+        problem = f"Cannot tell what {name} should contain, because it is empty."
+        if not listed and not allow_empty:
+            raise CannotTell(f"{problem} Check the command that wrote it, or leave it out.")
+        print_caveat(problem)
+
+    documents = read_documents(path, listed=listed, note=note, on_empty=on_empty)
+    if (first := next(documents, None)) is None:
+        note(f"No Kubernetes object was found in {source_of(path)}.")
+    else:
+        yield first
+        yield from documents

@@ -461,6 +461,7 @@ def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
         (
             "",
             (
+                "Cannot tell what standard input should contain, because it is empty.\n"
                 "Error: -: No RotationPolicy was found. No Kubernetes object was found in standard "
                 "input.\n"
             ),

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from noderotation.commands.main import COMMANDS, group
 from noderotation.inputs.times import parse_time_flag
-from tests.forecast.dumps import dump, policy, pool, run
+from tests.forecast.dumps import dump, node, policy, pool, run
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -61,5 +61,5 @@ def test_a_refused_time_is_shown_with_an_example(text: str) -> None:
 )
 def test_a_note_shows_how_a_time_without_a_zone_is_read(at: str, note: str) -> None:
     flags = ["plan", "-", "--at", at, "-o", "json"]
-    done = CliRunner().invoke(group, flags, input=dump(policy(), pool()))
+    done = CliRunner().invoke(group, flags, input=dump(policy(), pool(), node("a", "9h")))
     assert (json.loads(done.stdout)["at"], done.stderr) == ("2026-12-28T00:00:00Z", note)

@@ -59,6 +59,7 @@ def test_every_nodeclaim_with_the_image_still_runs_it(objects: list[Object], cau
         ([*healthy(), running("api-a", "1d", image="")], "", "The image is not known"),
         ([pool(), inventory(), record("api-old")], "", "The input contains no NodeClaim"),
         ([*healthy(), OLD["items"][1]], "", "no NodeClaim for 1 node: api-a"),
+        ([*healthy(), pool("b") | {"status": {"nodes": 2}}], "", "these NodePools count: b"),
         ([*healthy(), record("api-a", "Failed")], "", "does not show an end"),
         ([*healthy(), inventory("b", nodes={"b-1": "1d"})], "", "b-1"),
         ([*healthy(), record("api-a", successor=Successor("api-b", "", "ami-old"))], "", "api-b"),

@@ -110,7 +110,7 @@ def test_wrong_flags(flags: str, said: str) -> None:
 
 
 UNUSABLE: dict[str, Callable[[], str]] = {
-    "No NodePool was found in": lambda: "",
+    "No NodePool was found in": lambda: "[]",
     "is not a Kubernetes object": lambda: "[[1]]",
     "Node : metadata": lambda: dump(*WORLD, {"apiVersion": "v1", "kind": "Node", "metadata": 7}),
     "Pod : ": lambda: dump(*WORLD, pod("web", "a") | {"metadata": None}),

@@ -101,7 +101,7 @@ def test_a_long_name_gets_its_own_line_of_80_columns(monkeypatch: pytest.MonkeyP
 
 
 def test_a_pool_that_is_not_there() -> None:
-    done = run("status apj", policy(), pool())
+    done = run("status apj", policy(), pool(), node("a", "9h"))
     assert (done.exit_code, done.stderr) == (
         1,
         "Error: NodePool 'apj' was not found. The available NodePools are: api.\n",

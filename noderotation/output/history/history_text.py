@@ -14,6 +14,7 @@ from forecast.history.outcomes import describe_counts
 from forecast.history.period import format_age
 from forecast.history.selection import History
 from forecast.wording import counted, short_node_name
+from hooks import names
 from hooks.history.model import Outcome, RotationRecord
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
@@ -77,6 +78,9 @@ def _summary(history: History) -> Iterator[str]:
     period, records, filters = history.period, history.records, history.filters
     scope = ", ".join(filter(None, (*filters.pools, filters.workload, *filters.outcomes)))
     scope = f"{str(period).replace('from', 'From', 1)}{scope and f' ({scope})'}"
+    if history.archive.missing_kinds >= {names.RECORD_KIND, names.INVENTORY_KIND}:
+        yield "Cannot tell what happened, because the input has no history. See --help for how to save it."
+        return
     if not records:
         nothing = "no node has a record" if history.incidents else "nothing is recorded"
         if filters.workload:

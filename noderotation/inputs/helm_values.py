@@ -1,0 +1,99 @@
+"""Turn the ``policies`` in Helm values into the RotationPolicies that the chart would create."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from noderotation.console import InputError
+from noderotation.inputs.documents import Document, Json, mapping_at
+from noderotation.inputs.file_text import UnusableText
+from noderotation.inputs.text_values import parse_values
+
+_POLICY_FIELDS: Final = frozenset({"nodePoolSelector", "maintenanceWindows"})
+_RELEASE_KINDS: Final = ("HelmRelease", "Application")
+
+
+def with_helm_policies(
+    documents: Iterable[Document], note: Callable[[str], None]
+) -> Iterator[Document]:
+    """Yield the documents, with RotationPolicies in place of the chart's values.
+
+    Values files that the user has named are merged in their order, as by ``helm -f a -f b``.
+    """
+    named: Document | None = None
+    for document in documents:
+        value, kind = document.value, document.value.get("kind")
+        if kind is not None and kind not in _RELEASE_KINDS:
+            yield document
+        elif kind or document.listed:
+            # These values can also belong to any other chart.
+            candidates = map(_chart_values, _release_values(value) if kind else (value,))
+            ours = next(filter(_has_policy, candidates), None)
+            yield from (document,) if ours is None else _policies(document.source, ours)
+        elif value.keys() & {"apiVersion", "metadata", "spec"}:
+            yield document
+        elif named is None:
+            named = Document(document.source, _chart_values(value))
+        else:
+            sources = f"{named.source} and {document.source}"
+            named = Document(sources, _merged(named.value, _chart_values(value)))
+    if named is not None and "policies" not in named.value:
+        yield named
+    elif named is not None:
+        yield from _policies(named.source, named.value)
+        if not named.value["policies"]:
+            note(f"The Helm values in {named.source} have no entry under `policies`.")
+
+
+def _release_values(release: Json) -> Iterator[Json]:
+    """Yield the inline values of a Flux HelmRelease or an Argo CD Application."""
+    spec = mapping_at(release, "spec")
+    yield mapping_at(spec, "values")
+    sources = spec.get("sources")
+    for source in sources if isinstance(sources, list) else [spec.get("source")]:
+        helm = mapping_at(source, "helm") if isinstance(source, dict) else {}
+        yield mapping_at(helm, "valuesObject")
+        if isinstance(text := helm.get("values"), str):
+            with suppress(UnusableText):
+                yield from (v for _, v in parse_values(text, lambda _: None) if isinstance(v, dict))
+
+
+def _chart_values(values: Json) -> Json:
+    """Return the chart's own values, which a parent chart keeps under the chart's name or an alias."""
+    nested = (part for part in values.values() if isinstance(part, dict) and _has_policy(part))
+    return mapping_at(values, "noderotation") or next(nested, values)
+
+
+def _has_policy(values: Json) -> bool:
+    specs = mapping_at(values, "policies").values()
+    return any(isinstance(spec, dict) and spec.keys() & _POLICY_FIELDS for spec in specs)
+
+
+def _merged(base: Json, override: Json) -> Json:
+    return base | {
+        key: _merged(mapping_at(base, key), value) if isinstance(value, dict) else value
+        for key, value in override.items()
+    }
+
+
+def _policies(source: str, values: Json) -> Iterator[Document]:
+    policies = values["policies"] or {}
+    if not isinstance(policies, dict):
+        raise InputError(
+            f"{source}: `policies` is {str(policies)[:60]!r}. In Helm values, write a map from each"
+            " policy's name to its spec."
+        )
+    # This is how the policies of a suspended installation look in a dump.
+    status = {"status": {"heldBy": SUSPEND_SETTING}} if values.get("suspend") is True else {}
+    for name, spec in policies.items():
+        manifest = {
+            "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
+            "kind": names.POLICY_KIND,
+            "metadata": {"name": str(name)},
+            "spec": spec,
+        }
+        yield Document(source, manifest | status)
