@@ -98,9 +98,9 @@ def command(
     else:
         blocks += [*effect_blocks(effects), *(f"note: {note}" for note in notes)]
         if not request.dry_run:
-            blocks.append(
-                f"To end the pause early: `noderotation pause {pool or '--all-pools'} --cancel`"
-            )
+            has_longer = any(each.pool.freeze != request.until for each in changes)
+            which = "every pause, also the longer one" if has_longer else "the pause early"
+            blocks.append(f"To end {which}: `noderotation pause {pool or '--all-pools'} --cancel`")
     click.echo(
         "\n".join(screen_lines(blocks if everything else fit_to_screen(blocks))[len(head) :])
     )

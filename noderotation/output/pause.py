@@ -87,7 +87,7 @@ def effect_blocks(effects: PauseEffects | None) -> Iterator[Block]:
             yield f"Karpenter may replace {counted(len(effects.drifted), 'Drifted node')} during the pause."
     yield (
         "Karpenter is not paused: it still finishes drains, and replaces nodes for expiry, drift and"
-        ' consolidation. To stop the last two, add {nodes: "0"} to the NodePool\'s'
+        ' consolidation. To stop drift and consolidation, add {nodes: "0"} to the NodePool\'s'
         " spec.disruption.budgets."
     )
 

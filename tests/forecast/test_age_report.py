@@ -87,6 +87,12 @@ def test_a_node_counts_once_and_only_rotations_in_a_window_count_towards_the_sha
     assert (summary["rotated"], summary["shareOfRotationsInWindow"]) == (2, 1 / 2)
 
 
+def test_a_cause_whose_details_do_not_fit_is_given_once() -> None:
+    blockers = [BlockedBy("Frozen", "word " * (90 + n)) for n in range(3)]
+    old = (record(f"api-{n}", "Expired", age="22d", blocked_by=b) for n, b in enumerate(blockers))
+    assert run("report --max-age 21d", *healthy(), *old).stdout.count("(Frozen)") == 1
+
+
 def test_the_html_names_the_cluster_and_gives_each_cause_once() -> None:
     blockers = [BlockedBy("Frozen", f"Until day {n % 2}") for n in range(6)]
     old = (record(f"api-{n}", "Expired", age="22d", blocked_by=b) for n, b in enumerate(blockers))

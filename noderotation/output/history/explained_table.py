@@ -76,7 +76,14 @@ def _group(
             (_heading(screen, [entries[i] for i in group], most), [rows[i] for i in group])
             for group in list(members.values())[: None if room is None else SCREEN_HEIGHT]
         ]
-        if room is None or sum(screen.height([*top, lines[0]]) for top, lines in groups) <= room:
+        # Headings with the same summary look alike once their details are cut off.
+        cut = [
+            name[:2]
+            for name, (top, _) in zip(members, groups, strict=False)
+            if name[1] and top[-1].endswith(" ...")
+        ]
+        height = sum(screen.height([*top, lines[0]]) for top, lines in groups)
+        if room is None or (height <= room and len(cut) == len(set(cut))):
             break
     return groups
 
