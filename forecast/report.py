@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, tzinfo
 from typing import Final
 
@@ -10,6 +10,7 @@ from forecast import check_report
 from forecast.inputs import Note
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
+from forecast.model.draining import DrainingNode, draining_nodes
 from forecast.model.drift_outlook import DriftOutlook
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
@@ -23,12 +24,13 @@ from forecast.model.safety_status import (
     describe_trial,
     drift_loop_of,
 )
-from forecast.model.simulated_node import Assumptions
+from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.snapshot import Snapshot
 from forecast.wording import counted
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.zones import load_zone
@@ -66,6 +68,7 @@ class Report:
     comparison: Comparison
     risks: Sequence[PodRisk]
     """The Pods that a drain harms, in all NodePools."""
+    draining: Sequence[DrainingNode]
     drift: Sequence[DriftOutlook]
 
     @property
@@ -121,15 +124,12 @@ def build_report(
         or (row.finding.code, row.pool) in untested
     ]
     findings += _safety_findings(cluster.fleet, forecast)
-    planned_pools = {pool_plan.pool.name for pool_plan in forecast.pools}
-    claim_count = sum(claim.pool in planned_pools for claim in cluster.inputs.claims)
-    omitted_count = claim_count - sum(not life.generation for life in forecast.lives)
+    draining = draining_nodes(cluster.fleet, cluster.fleet.claims.values(), now)
+    findings += _stuck_findings(draining, forecast)
     comparison = compare(cluster.fleet, forecast, alone)
     # Without any policy, a note for each NodePool that no policy selects would say nothing.
     notes = [n for n in check_result.notes if cluster.fleet.policies or n.topic != "no policy"]
-    if omitted_count:
-        text = "The plan omits NodeClaims that are already being removed outside a rotation"
-        notes.append(Note(f"{text} ({omitted_count} in total)."))
+    notes += _removal_notes(cluster.fleet, lives)
     notes += (
         Note(f"NodePool {each.pool} has ageThreshold: auto. {change.sentences}", each.pool)
         for each in check_result.figures
@@ -152,8 +152,31 @@ def build_report(
         notes.append(Note(text))
     risks = find_pod_risks(cluster.fleet, forecast, comparison)
     return Report(
-        cluster.fleet, forecast, findings, notes, alone, comparison, risks, check_result.drift
+        cluster.fleet,
+        forecast,
+        findings,
+        notes,
+        alone,
+        comparison,
+        risks,
+        draining,
+        check_result.drift,
     )
+
+
+def _stuck_findings(draining: Sequence[DrainingNode], plan: Plan) -> Iterator[check_report.Row]:
+    policies = {each.pool.name: each.policy.name for each in plan.pools if each.policy}
+    for node in (each for each in draining if each.is_stuck):
+        finding = Finding("warning", Reason.DRAIN_STUCK, f"{node.description} {node.advice}")
+        yield check_report.Row(finding, policies.get(node.claim.pool), node.claim.pool)
+
+
+def _removal_notes(fleet: Fleet, lives: Mapping[str, Sequence[SimulatedNode]]) -> Iterator[Note]:
+    for pool, own in lives.items():
+        simulated = {life.origin for life in own}
+        if omitted := [each.name for each in fleet.claims_of(pool) if each.name not in simulated]:
+            text = "The forecast leaves out the NodeClaims that are already being removed"
+            yield Note(f"{text}: {format_name_list(omitted, 5)}.", pool)
 
 
 def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:
@@ -191,9 +214,9 @@ def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]
         )
     lacking = [
         kind
-        for pods in comparison.replicas.values()
+        for workload, pods in comparison.replicas.items()
         if len(pods) == 1 or rules.terms.protect_last_replica
-        if (kind := fleet.protection_of(pods[0].pod).lacks)
+        if (kind := comparison.protections[workload].lacks)
     ]
     if lacking:
         yield (

@@ -199,6 +199,13 @@ def narrow(report: Report, selection: Selection) -> Report:
             for row in report.findings
             if row.pool in pools or (row.pool is None and row.policy in governing)
         ],
+        draining=[
+            node
+            for node in report.draining
+            if node.claim.pool in pools
+            and (hosts is None or node.claim.name in hosts)
+            and (selection.claim is None or selection.claim.name == node.claim.name)
+        ],
         risks=[
             risk
             for risk in report.risks

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from functools import partial
 from typing import NamedTuple
 
+from forecast.model.attempts import TICK
+from forecast.model.drain_effects import DrainEffect, effects_of, extra_node_time
 from forecast.model.drains import Drain, busiest_moment, drains_of
 from forecast.model.fleet import Fleet
 from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import expected_end
 from forecast.model.moves import Outage, PodMove, moves_of, outages_of, tied_moves
-from forecast.model.plan import Plan
+from forecast.model.plan import Plan, PoolPlan
 from forecast.model.replicas import Replicas, replicas_of
 from forecast.model.simulated_node import SimulatedNode
 from forecast.model.working_hours import WorkingHours
@@ -28,7 +29,7 @@ class Measures(NamedTuple):
     expired: int
     # The drains that begin before a new node is Ready.
     without_new_node: int
-    # The drains that begin in working hours.
+    # The drains that stop a Pod in working hours. A drain that stops no known Pod counts when it begins.
     in_working_hours: int
     most_at_once: int
     most_at_once_at: datetime | None
@@ -43,6 +44,10 @@ class Measures(NamedTuple):
     down_in_working_hours: int
     # The time without a Ready Pod, summed over all workloads whose Pods are created again.
     downtime: timedelta
+    # The Pods that drains stop, by eviction, by force or by a rollout. DaemonSet Pods are not counted.
+    evictions: int
+    # How long old nodes and their replacements run side by side.
+    extra_node_time: timedelta
 
     @property
     def workloads_down(self) -> int:
@@ -59,8 +64,20 @@ class Side(NamedTuple):
     drains: Sequence[Drain]
     outages: Sequence[Outage]
     moves: Mapping[Workload, Sequence[PodMove]]
-    # The nodes whose drain begins in working hours.
+    # The nodes whose drain counts as being in working hours.
     in_working_hours: set[SimulatedNode]
+    # The share of each node in `Measures.extra_node_time`. A node that stays can have failed attempts.
+    extra_node_times: Mapping[SimulatedNode, timedelta]
+
+
+class _Course(NamedTuple):
+    """The events of one side, before they are measured."""
+
+    drains: Sequence[Drain]
+    outages: Sequence[Outage]
+    moves: Mapping[Workload, Sequence[PodMove]]
+    effects: Mapping[SimulatedNode, DrainEffect]
+    extra_node_times: Mapping[SimulatedNode, timedelta]
 
 
 class Comparison(NamedTuple):
@@ -75,6 +92,7 @@ class Comparison(NamedTuple):
     job_ends: Mapping[str, datetime]
     # What ties all Ready Pods of a workload to one node, for the workloads that have such a tie.
     ties: Mapping[Workload, str]
+    protections: Mapping[Workload, Protection]
     # Karpenter's drains with the graceful drain. Set only if the input has no RotationPolicy.
     drain_only: Side | None = None
 
@@ -98,7 +116,11 @@ class Comparison(NamedTuple):
                 if only in {None, workload}
             }
             names = (name for name in side.pools if name in pools)
-            return _measure(names, drains, outages, moves, self.hours, self.job_ends)
+            times = {life: time for life, time in side.extra_node_times.items() if keeps(life)}
+            course = _Course(
+                drains, outages, moves, effects_of(drains, moves, self.job_ends), times
+            )
+            return _measure(names, course, self.hours)
 
         planned = None if self.planned is None else narrow(self.planned)
         drain_only = None if self.drain_only is None else narrow(self.drain_only)
@@ -119,12 +141,6 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         if workload.finite
         for each in pods
     }
-    expiries, rotations = {}, {}
-    for each in alone.pools:
-        name, policy = each.pool.name, policies.get(each.pool.name)
-        expiries[name] = list(drains_of(each.lives, alone, policy))
-        if name in governed:
-            rotations[name] = list(drains_of(governed[name].lives, alone, policy))
     protections = {
         workload: fleet.protection_of(pods[0].pod) for workload, pods in replicas.items()
     }
@@ -133,23 +149,39 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         for workload, pods in replicas.items()
         if not workload.finite and (tie := fleet.tie_of([r.pod for r in pods if r.pod.ready]))
     }
-    side = partial(_side, replicas=replicas, hours=hours, job_ends=ends, tied=ties)
-    result = Comparison(hours, side(expiries, {}), None, replicas, ends, ties)
+
+    def side(pools: Sequence[PoolPlan], protected: Mapping[Workload, Protection]) -> Side:
+        drains = [d for p in pools for d in drains_of(p.lives, alone, policies.get(p.pool.name))]
+        drains.sort(key=lambda drain: drain.start)
+        moves = _moves(drains, replicas, protected, ties)
+        outages = [
+            each for key, own in moves.items() for each in outages_of(key, replicas[key], own)
+        ]
+        outages.sort(key=lambda outage: outage.start)
+        effects = effects_of(drains, moves, ends)
+        times = {
+            life: extra_node_time(life, effects.get(life), alone.now, alone.until)
+            for each in pools
+            for life in each.lives
+        }
+        names = (each.pool.name for each in pools)
+        return _measure(names, _Course(drains, outages, moves, effects, times), hours)
+
+    result = Comparison(hours, side(alone.pools, {}), None, replicas, ends, ties, protections)
     if fleet.policies:
-        return result._replace(planned=side(expiries | rotations, protections))
-    return result._replace(drain_only=side(expiries, protections) if fleet.graceful_drain else None)
+        pools = [governed.get(each.pool.name, each) for each in alone.pools]
+        return result._replace(planned=side(pools, protections))
+    return result._replace(
+        drain_only=side(alone.pools, protections) if fleet.graceful_drain else None
+    )
 
 
-def _side(
-    by_pool: Mapping[str, Sequence[Drain]],
-    protections: Mapping[Workload, Protection],
-    *,
+def _moves(
+    drains: Sequence[Drain],
     replicas: Replicas,
-    hours: WorkingHours,
-    job_ends: Mapping[str, datetime],
+    protections: Mapping[Workload, Protection],
     tied: Iterable[Workload],
-) -> Side:
-    drains = sorted((d for each in by_pool.values() for d in each), key=lambda drain: drain.start)
+) -> dict[Workload, list[PodMove]]:
     by_origin = defaultdict(list)
     for drain in drains:
         by_origin[drain.life.origin].append(drain)
@@ -157,38 +189,25 @@ def _side(
         workload: moves_of(workload, pods, by_origin, protections.get(workload, Protection()))
         for workload, pods in replicas.items()
     }
-    moves |= {workload: tied_moves(moves[workload]) for workload in tied}
-    outages = sorted(
-        (each for key, own in moves.items() for each in outages_of(key, replicas[key], own)),
-        key=lambda outage: outage.start,
-    )
-    return _measure(by_pool, drains, outages, moves, hours, job_ends)
+    return moves | {workload: tied_moves(moves[workload]) for workload in tied}
 
 
-def _measure(
-    pools: Iterable[str],
-    drains: Sequence[Drain],
-    outages: Sequence[Outage],
-    moves: Mapping[Workload, Sequence[PodMove]],
-    hours: WorkingHours,
-    job_ends: Mapping[str, datetime],
-) -> Side:
-    killed = Counter(
-        move.drain.life
-        for workload, own in moves.items()
-        if workload.finite
-        for move in own
-        if move.left and move.left < job_ends[move.replica.pod.key] and not move.drain.awaits_jobs
-    )
-    blocked = {
-        move.drain.life
-        for workload, own in moves.items()
-        for move in own
-        if move.how in {"forced", "stuck"} and not workload.finite
+def _measure(pools: Iterable[str], course: _Course, hours: WorkingHours) -> Side:
+    drains, outages, moves, effects, times = course
+    by_day = {
+        drain.life
+        for drain in drains
+        if any(map(hours.include, set(effects[drain.life].stops) or (drain.start,)))
     }
-    by_day = {drain.life for drain in drains if hours.include(drain.start)}
 
-    def measure(some: Sequence[Drain], down: Sequence[Outage]) -> Measures:
+    def is_by_day(outage: Outage) -> bool:
+        return hours.include(outage.start) or bool(outage.end and hours.include(outage.end - TICK))
+
+    def measure(names: Container[str]) -> Measures:
+        some = [drain for drain in drains if drain.life.claim.pool in names]
+        down = [outage for outage in outages if outage.pool in names]
+        done = [effects[drain.life] for drain in some]
+        extra = (time for life, time in times.items() if life.claim.pool in names)
         most, most_at = busiest_moment(some)
         return Measures(
             drained=len(some),
@@ -197,22 +216,19 @@ def _measure(
             in_working_hours=sum(drain.life in by_day for drain in some),
             most_at_once=most,
             most_at_once_at=most_at,
-            blocked=sum(drain.life in blocked for drain in some),
-            jobs_killed=sum(killed.get(drain.life, 0) for drain in some),
+            blocked=sum(effect.is_blocked for effect in done),
+            jobs_killed=sum(effect.jobs_killed for effect in done),
             several_replicas_down=len({each.workload for each in down if each.replicas > 1}),
             single_replicas_down=len({each.workload for each in down if each.replicas == 1}),
-            down_in_working_hours=len({o.workload for o in down if hours.include(o.start)}),
+            down_in_working_hours=len({each.workload for each in down if is_by_day(each)}),
             downtime=downtime_of(down),
+            evictions=sum(len(effect.stops) for effect in done),
+            extra_node_time=sum(extra, timedelta()),
         )
 
-    by_pool = {
-        name: measure(
-            [drain for drain in drains if drain.life.claim.pool == name],
-            [outage for outage in outages if outage.pool == name],
-        )
-        for name in pools
-    }
-    return Side(measure(drains, outages), by_pool, drains, outages, moves, by_day)
+    by_pool = {name: measure({name}) for name in pools}
+    total = next(iter(by_pool.values())) if len(by_pool) == 1 else measure(by_pool)
+    return Side(total, by_pool, drains, outages, moves, by_day, times)
 
 
 def downtime_of(outages: Iterable[Outage]) -> timedelta:

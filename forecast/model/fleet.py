@@ -244,15 +244,10 @@ class Fleet:
         """Return what the graceful drain does for the Pod's Deployment when Karpenter drains its node."""
         return self._pod_protection(self.drain_rules, pod) if self.graceful_drain else Protection()
 
-    def drain_hint(self, pod: Pod, *, is_single: bool) -> str:
-        """Return a remark in parentheses on whether the graceful drain could protect the Pod, or ""."""
+    def possible_protection(self, pod: Pod, *, is_single: bool) -> Protection:
+        """Return what the graceful drain would do if installed, with ``protectLastReplica`` if needed."""
         rules = self.drain_rules if is_single else self.drain_rules.keeping_last_replica()
-        best = self._pod_protection(rules, pod)
-        if best.rolls or best.keeps_last or (best.lacks and not self.graceful_drain):
-            if is_single:
-                return " (the graceful drain may help: try --graceful-drain)"
-            return " (the graceful drain's protectLastReplica may help: try --protect-last-replica)"
-        return best.why_not and f" (no graceful drain, because {best.why_not})"
+        return self._pod_protection(rules, pod)
 
     def tie_of(self, pods: Sequence[Pod]) -> str:
         """Return what makes several Pods of a workload run on the same node, or "" if nothing does."""

@@ -45,7 +45,7 @@ class Outage(NamedTuple):
     """A period in which a workload has no Ready Pod."""
 
     workload: Workload
-    # The number of the workload's Pods that are Ready now.
+    # The number of the workload's Pods, including those that are not Ready.
     replicas: int
     start: datetime
     # None if the Pod has no owner that would create it again.
@@ -158,7 +158,7 @@ def _pdb_opening(
     if not replica.budgets:
         return earliest
     # As in the plan, a PDB that is exhausted now still blocks the drain of the existing nodes.
-    is_exhausted = replica.exhausted_budget and not drain.life.generation and drain.grace
+    is_exhausted = replica.exhausted_budget and not drain.life.generation
     if replica.lasting_blocker or is_exhausted:
         return None
     allowed = max(replica.budgets[0].allowed, 1)
@@ -188,7 +188,7 @@ def outages_of(
     current: Outage | None = None
     for at, away, move in _pods_away(moves):
         if current is None and away == ready:
-            current = Outage(workload, ready, at, None, move.drain.life)
+            current = Outage(workload, len(replicas), at, None, move.drain.life)
         elif current is not None and away < ready:
             yield current._replace(end=at)
             current = None

@@ -74,7 +74,7 @@ def existing_nodes_of(
     waits = job_waits(snapshot, obs, policy)
     snapshot = without_short_jobs(snapshot, obs, policy, waits, job_time)
     reservations, surging = Reservations(situation, snapshot), not policy.recreate
-    nodes, moving = [], _workloads_in_motion(snapshot)
+    nodes, moving = [], workloads_in_motion(snapshot)
     for claim in obs.claims:
         fleet = snapshot.with_pdbs_for_node(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE
@@ -188,7 +188,7 @@ def _with_jobs(
     )
 
 
-def _workloads_in_motion(fleet: Fleet) -> frozenset[str]:
+def workloads_in_motion(fleet: Fleet) -> frozenset[str]:
     """Return the workloads whose Pods a rotation in any NodePool is evicting, or has yet to see recover."""
     moving: set[str] = set()
     for lane in (lane for pool in fleet.pools() for lane in pool.lanes):

@@ -10,6 +10,7 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.causes import Meaning
 from forecast.model.fleet import Fleet
+from forecast.model.graceful_drain import Protection
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard, queued_for
@@ -56,11 +57,25 @@ def single_replicas(fleet: Fleet) -> Mapping[str, str]:
         for pod in reschedulable_pods(pods):
             if pod.controller_kind == "ReplicaSet":
                 by_owner[workloads_of((pod,), ())].append(pod)
-    return {
-        pod.key: fleet.drain_hint(pod, is_single=True)
+    possible = {
+        pod.key: fleet.possible_protection(pod, is_single=True)
         for pod, *others in by_owner.values()
-        if not others and not fleet.protection_of(pod).rolls
+        if not others
     }
+    return {
+        key: drain_hint(fleet, best, is_single=True)
+        for key, best in possible.items()
+        if not (fleet.graceful_drain and best.rolls)
+    }
+
+
+def drain_hint(fleet: Fleet, best: Protection, *, is_single: bool) -> str:
+    """Return a remark in parentheses on the best protection that the graceful drain offers a Pod, or ""."""
+    if best.rolls or best.keeps_last or (best.lacks and not fleet.graceful_drain):
+        if is_single:
+            return " (the graceful drain may help: try --graceful-drain)"
+        return " (the graceful drain's protectLastReplica may help: try --protect-last-replica)"
+    return best.why_not and f" (no graceful drain, because {best.why_not})"
 
 
 def find_obstacles(

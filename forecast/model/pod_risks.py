@@ -17,6 +17,7 @@ from forecast.model.obstacles import (
     SINGLE_REPLICA,
     SINGLE_REPLICA_ADVICE,
     SINGLE_REPLICA_MEANING,
+    drain_hint,
 )
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
@@ -35,6 +36,7 @@ POD_WITHOUT_OWNER: Final = "PodWithoutOwner"
 JOB_INTERRUPTED: Final = "JobInterrupted"
 PDB_EXHAUSTED: Final = "PDBExhausted"
 GRACE_PERIOD_TOO_LONG: Final = "PodGracePeriodTooLong"
+ALL_REPLICAS_DOWN: Final = "AllReplicasDown"
 REPLICAS_ON_ONE_NODE: Final = "ReplicasOnOneNode"
 REPLICAS_TIED_TO_NODE: Final = "ReplicasTiedToNode"
 GRACEFUL_DRAIN_TOO_SHORT: Final = "GracefulDrainTooShort"
@@ -77,6 +79,16 @@ EXPLANATIONS: Final = MappingProxyType(
             (
                 "Raise terminationGracePeriod in the NodePool's template above the Pod's"
                 " terminationGracePeriodSeconds, or lower the Pod's value."
+            ),
+        ),
+        ALL_REPLICAS_DOWN: (
+            Meaning(
+                "all replicas of a workload are evicted together",
+                "the workload is down until a new Pod is Ready",
+            ),
+            (
+                "Keep all replicas Ready, give them a PodDisruptionBudget that allows one eviction, and"
+                " spread them over several nodes with topologySpreadConstraints."
             ),
         ),
         REPLICAS_ON_ONE_NODE: (
@@ -208,10 +220,12 @@ def _outage_risks(
         pod, claim = move.replica.pod, move.replica.claim
         if claim is None or pod.controller_kind != "ReplicaSet":
             continue
-        protection = fleet.protection_of(pod)
+        protection = comparison.protections[workload]
         if not (protection.rolls or protection.keeps_last):
             if outage.replicas == 1 and claim.pool not in planned:
-                hint = fleet.drain_hint(pod, is_single=True)
+                hint = drain_hint(
+                    fleet, fleet.possible_protection(pod, is_single=True), is_single=True
+                )
                 yield PodRisk(SINGLE_REPLICA, pod, claim, f"is the only Ready replica{hint}")
         elif move.how == "evicted" and outage.start - move.drain.start >= protection.timeout:
             timeout = format_human_duration(protection.timeout)
@@ -236,10 +250,10 @@ def _one_node_risks(fleet: Fleet, workload: Workload, comparison: Comparison) ->
         each.has_role_pdb or any(pdb.allowed < len(ready) for pdb in each.budgets) for each in ready
     ):
         return
-    protection = fleet.protection_of(pod)
+    protection = comparison.protections[workload]
     if claim is not None and not (protection.keeps_last or protection.rolls):
         detail = f"is on the node that has all {len(ready)} Ready Pods of {workload.title}"
-        hint = fleet.drain_hint(pod, is_single=False)
+        hint = drain_hint(fleet, fleet.possible_protection(pod, is_single=False), is_single=False)
         yield PodRisk(REPLICAS_ON_ONE_NODE, pod, claim, detail + hint)
 
 

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, planned_closings_of
+from forecast.model.draining import describe_drains, draining_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
@@ -152,6 +153,9 @@ def pool_status_of(
             fleet.pods_on(rotation.rotation.claim.node_name), fleet.disruption_budgets, now
         )
     ]
+    rotating = {each.rotation.claim.name for each in rotations}
+    others = (claim for claim in obs.claims if claim.name not in rotating)
+    blocker_messages += describe_drains(draining_nodes(fleet, others, now))
     blocker_messages += [
         f"NodeClaim {due_node.claim.name} cannot be rotated. {causes.describe_cause(due_node.skip_cause)}"
         for due_node in remaining

@@ -7,13 +7,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from forecast.model.fleet import Fleet
+from forecast.model.nodes import workloads_in_motion
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
+from hooks.rotation.checks.drain_blockers import refuses_eviction
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Workload
+from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 
@@ -27,6 +30,14 @@ class Replica(NamedTuple):
     budgets: tuple[Budget, ...] = ()
     # Whether a PDB protects this Pod and none of its peers, as is usual for the primary of a database.
     has_role_pdb: bool = False
+    # Whether a rotation in progress has used up the PDB, which therefore opens again by itself.
+    is_recovering: bool = False
+
+    @property
+    def blocker(self) -> str:
+        """What refuses the eviction of a Pod that blocks a drain."""
+        budgets = (f"PodDisruptionBudget {each.name}" for each in self.budgets)
+        return self.lasting_blocker or next(budgets, names.DO_NOT_DISRUPT)
 
     @property
     def lasting_blocker(self) -> str:
@@ -44,7 +55,7 @@ class Replica(NamedTuple):
         """The Pod's PDB if it allows no eviction now, but would allow one if all its Pods were healthy."""
         budget = self.budgets[0] if len(self.budgets) == 1 else None
         is_exhausted = budget and budget.allowed <= 0 and not (budget.never_allows or budget.stale)
-        return budget if is_exhausted else None
+        return budget if is_exhausted and not self.is_recovering else None
 
 
 Replicas = Mapping[Workload, Sequence[Replica]]
@@ -64,25 +75,37 @@ def replicas_of(fleet: Fleet, safety: Mapping[str, Safety]) -> Replicas:
                 owner = workload_of(pod)
                 groups[owner.identity if owner else (pod.namespace, "Pod", pod.name)].append(pod)
     claims = {claim.node_name: claim for claim in fleet.claims.values() if claim.node_name}
+    moving = workloads_in_motion(fleet)
     return {
         Workload(*identity, finite=pods[0].runs_to_completion): tuple(
-            _with_budgets(fleet, pods, claims, safety)
+            _with_budgets(fleet, pods, claims, safety, moving)
         )
         for identity, pods in sorted(groups.items())
     }
 
 
 def _with_budgets(
-    fleet: Fleet, pods: Sequence[Pod], claims: Mapping[str, Claim], safety: Mapping[str, Safety]
+    fleet: Fleet,
+    pods: Sequence[Pod],
+    claims: Mapping[str, Claim],
+    safety: Mapping[str, Safety],
+    moving: frozenset[str],
 ) -> Iterator[Replica]:
     near = fleet.pdbs_near(pods)
     for pod in pods:
         claim = claims.get(pod.node_name)
-        # Kubernetes normally evicts a Pod that is not Ready regardless of its PDB.
-        budgets = tuple(pdb for pdb in near if pod.ready and pdb_selects_pod(pdb, pod))
+        budgets = tuple(pdb for pdb in near if pdb_selects_pod(pdb, pod) and _limits(pdb, pod))
         if len(budgets) != 1 or claim is None:
             yield Replica(pod, claim, budgets)
             continue
         has_role = budgets[0].never_allows and is_role_pdb(fleet, budgets[0], pod)
         is_managed = claim.pool in safety and is_operator_managed(safety[claim.pool], budgets[0])
-        yield Replica(pod, claim, () if has_role or is_managed else budgets, has_role)
+        is_recovering = bool(moving and moving & workloads_of((pod,), budgets))
+        yield Replica(
+            pod, claim, () if has_role or is_managed else budgets, has_role, is_recovering
+        )
+
+
+def _limits(budget: Budget, pod: Pod) -> bool:
+    # A PDB that lacks healthy Pods also protects the running Pods that are not Ready.
+    return pod.ready or (pod.phase == "Running" and refuses_eviction(budget, pod))

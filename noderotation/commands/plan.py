@@ -63,6 +63,8 @@ def command(
 ) -> None:
     """Forecast when each node will be rotated, and which nodes will expire before they can be rotated.
 
+    One screen shows the worst finding, the cost and the benefit. Add --all to see every node.
+
     The command reads the given files. If you give no file, it reads your cluster. It does not
     change anything. Without a RotationPolicy, it shows what Karpenter does alone.
 
@@ -103,8 +105,8 @@ def command(
         click.echo((render_html(result) if output == "html" else render_svg(drawn)).encode())
     elif output == "json" and not is_narrowed:
         click.echo(to_json(plan_json(result)))
-    elif output == "text" and result.has_policy and not is_narrowed:
-        print_text(plan_text(result, complete=complete))
+    elif output == "text" and complete and result.has_policy and not is_narrowed:
+        print_text(plan_text(result))
     else:
         # The full plan does not have to wait for these modules either.
         from forecast.selection import SelectionError, narrow, select  # noqa: PLC0415

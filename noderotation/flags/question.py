@@ -41,6 +41,6 @@ question_flags: Final = combined(
         "--all",
         "complete",
         is_flag=True,
-        help="Show the rows that are otherwise left out to keep an answer on one screen.",
+        help="Show every node, window and finding, instead of one screen.",
     ),
 )

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from forecast.model.comparison import Comparison, Measures, Side
 from forecast.model.moves import Outage
 from forecast.report import Report
-from forecast.wording import roughly
+from forecast.wording import counted, roughly
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.policy.windows import day_names, format_clock
 from noderotation.output.layout import Table, table_lines
@@ -35,11 +35,22 @@ MEASURES: Final = (
     ("down_in_working_hours", "workloadsDownInWorkingHours", "Workloads down in working hours"),
     ("downtime", "downtimeSeconds", "Downtime of all workloads together"),
     ("drained", "drains", "Nodes replaced"),
+    ("evictions", "evictions", "Pod evictions"),
+    ("extra_node_time", "extraNodeSeconds", "Extra node-hours (old and new overlap)"),
 )
 """The attribute of :class:`Measures`, the JSON member and the label of each measure."""
 _NODE_MEASURES: Final = frozenset(
-    {"expired", "in_working_hours", "without_new_node", "most_at_once", "drained"}
+    {
+        "expired",
+        "in_working_hours",
+        "without_new_node",
+        "most_at_once",
+        "drained",
+        "extra_node_time",
+    }
 )
+_COSTS: Final = frozenset({"drained", "evictions", "extra_node_time"})
+_HEADER: Final = ("COST", "KARPENTER ALONE", "THIS PLAN", "CHANGE", "")
 _POOL_COLUMNS: Final = {
     "expired": "EXPIRE",
     "in_working_hours": "IN WORKING HOURS",
@@ -50,21 +61,74 @@ _POOL_COLUMNS: Final = {
 
 
 def hours_sentence(comparison: Comparison) -> str:
-    """Return a sentence that states the working hours, and names the flags that change them."""
-    return f"Working hours are {comparison.hours.title} (see --working-hours and --timezone)."
+    """Return a sentence that states the working hours, and names the flag that changes them."""
+    return f"Working hours are {comparison.hours.title} (see --working-hours)."
 
 
-def measures_table(comparison: Comparison) -> Table:
-    """Return a table with both sides of each measure, which also says where the plan is worse."""
+class MeasureRow(NamedTuple):
+    """Both sides of one measure, as text."""
+
+    label: str
+    alone: str
+    planned: str
+    change: str
+    verdict: str
+    # Whether the row belongs to the price of the plan, which no output may hide.
+    is_cost: bool
+
+
+def measure_rows(comparison: Comparison) -> list[MeasureRow]:
+    """Return each measure that the input has the objects for."""
     rows = []
     for attribute, _, label in MEASURES:
         if _is_known(comparison, attribute):
             before, after = (
                 getattr(s.total, attribute) for s in (comparison.alone, comparison.expected)
             )
+            show = _hours if attribute == "extra_node_time" else _amount
             verdict = "same" if after == before else "better" if after < before else "worse"
-            rows.append((label, _amount(before), _amount(after), verdict))
-    return Table("measure", ("", "KARPENTER ALONE", "WITH NODEROTATION", ""), rows)
+            sign = "+" if after > before else "-"
+            change = "" if after == before else sign + show(abs(after - before))
+            is_cost = verdict == "worse" or attribute in _COSTS
+            rows.append(MeasureRow(label, show(before), show(after), change, verdict, is_cost))
+    return rows
+
+
+def measures_table(comparison: Comparison, *, complete: bool) -> Table:
+    """Return the costs, which are never cut, and the benefits. ``complete`` adds the unchanged measures."""
+    measures = measure_rows(comparison)
+    rows = [row[:-1] for row in measures if row.is_cost]
+    better, same = (
+        [row[:-1] for row in measures if row.verdict == verdict and not row.is_cost]
+        for verdict in ("better", "same")
+    )
+    rows.append(("BENEFIT" if better else "BENEFIT: no other measure improves", "", "", "", ""))
+    required = len(rows) + len(better[:2])
+    rows += better
+    if complete and same:
+        rows += [("UNCHANGED", "", "", "", ""), *same]
+    return Table("benefit", _HEADER, rows, wanted=required + 1, required=required)
+
+
+def cost_sentence(comparison: Comparison) -> str:
+    """Return a sentence with the replacements, evictions and extra node-hours, beside Karpenter's own."""
+
+    def costs(total: Measures) -> str:
+        evictions = f", {counted(total.evictions, 'Pod eviction')}" if comparison.replicas else ""
+        hours = _hours(total.extra_node_time)
+        return (
+            f"{counted(total.drained, 'node replacement')}{evictions} and {hours} extra node-hours"
+        )
+
+    text = f"Cost: {costs(comparison.expected.total)}."
+    if comparison.expected is comparison.alone:
+        return text
+    return f"{text} Karpenter alone: {costs(comparison.alone.total)}."
+
+
+def _hours(time: timedelta) -> str:
+    hours = time / timedelta(hours=1)
+    return f"{hours:,.1f}" if hours >= 1 else f"{round(hours, 2):g}"
 
 
 def _is_known(comparison: Comparison, attribute: str) -> bool:
@@ -83,7 +147,7 @@ def comparison_lines(report: Report) -> list[str]:
     alone, planned = report.comparison.alone, report.comparison.planned
     if planned is None or not (alone.drains or planned.drains):
         return []
-    table = measures_table(report.comparison)
+    table = measures_table(report.comparison, complete=True)
     columns = {k: v for k, v in _POOL_COLUMNS.items() if _is_known(report.comparison, k)}
     by_pool = [
         (

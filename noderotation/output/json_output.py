@@ -18,6 +18,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_fields
+from noderotation.output.harms import harms_of
 from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
 from noderotation.output.rollout import progress_json
@@ -78,6 +79,7 @@ def plan_json(report: Report) -> JsonObject:
             for window in pool.windows
         ],
         "findings": [*_findings(report), *risk_findings(report)],
+        "worstFinding": next((harm._asdict() for harm in harms_of(report)), None),
         "remedies": [
             {
                 "nodePool": pool.pool.name,

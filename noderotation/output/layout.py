@@ -166,6 +166,8 @@ class Table(NamedTuple):
     wanted: int = 1
     # The headers of the columns that are left out, in this order, if long names make the table too wide.
     spare: Sequence[str] = ()
+    # How many rows are always shown.
+    required: int = 0
 
     def ever_narrower(self) -> Iterator[Table]:
         """Yield the whole table, and then the table without one more spare column each time."""
@@ -227,7 +229,7 @@ def fit_to_screen(blocks: Sequence[Block], screen: Screen | None = None) -> list
         return screen.height(screen_lines(cut, screen)) <= SCREEN_HEIGHT
 
     lists = {n: block for n, block in enumerate(blocks) if not isinstance(block, str)}
-    shown = dict.fromkeys(lists, 0)
+    shown = {n: block.required if isinstance(block, Table) else 0 for n, block in lists.items()}
     turns = sorted(
         (_round(block, row), -block.wanted, n, row)
         for n, block in lists.items()

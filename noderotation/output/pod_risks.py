@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import UTC, tzinfo
 from itertools import groupby
-from typing import Final
 
 from forecast.check_report import Row
 from forecast.model.pod_risks import EXPLANATIONS, PodRisk
@@ -14,8 +13,6 @@ from forecast.wording import counted, local
 from hooks.rotation.model.codes import Finding
 from noderotation.output import words
 from noderotation.output.members import finding_fields
-
-_MAX_LISTED: Final = 5
 
 
 def describe_risk(risk: PodRisk, time_zone: tzinfo) -> str:
@@ -28,19 +25,16 @@ def _by_code(report: Report) -> Iterator[tuple[str, list[PodRisk]]]:
     return ((code, list(risks)) for code, risks in groupby(report.risks, lambda risk: risk.code))
 
 
-def risk_blocks(report: Report, *, complete: bool) -> Iterator[list[str]]:
-    """Yield the lines of one warning for each kind of harm. ``complete`` lists every Pod."""
+def risk_blocks(report: Report) -> Iterator[list[str]]:
+    """Yield the lines of one warning for each kind of harm."""
     for code, risks in _by_code(report):
         meaning, advice = EXPLANATIONS[code]
-        listed = risks if complete else risks[:_MAX_LISTED]
         lines = [f"Warning for {counted(len(risks), 'Pod')} ({code}): {meaning.sentence}"]
         lines += [
             f"  {words.claim_and_node(risk.claim.name, risk.claim.node_name)}:"
             f" {describe_risk(risk, report.zone_of(risk.claim.pool))}"
-            for risk in listed
+            for risk in risks
         ]
-        if omitted := len(risks) - len(listed):
-            lines.append(f"  This list omits {counted(omitted, 'Pod')}. Add --all to see them.")
         yield [*lines, f"  What to do: {advice}"]
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
-from itertools import groupby
+from itertools import groupby, islice
 from typing import TYPE_CHECKING, Final
 
 from forecast.inputs import Note
@@ -21,7 +21,8 @@ from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import explain_halt
 from noderotation.output import closing, words
-from noderotation.output.comparison import comparison_lines
+from noderotation.output.comparison import comparison_lines, cost_sentence
+from noderotation.output.harms import harms_of
 from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.pod_risks import risk_blocks
 from noderotation.output.rollout import progress_lines
@@ -48,22 +49,23 @@ _SHORT_ANSWERS: Final = (
 )
 
 
-def plan_text(report: Report, *, complete: bool = False) -> str:
-    """Return the text that ``noderotation plan`` prints: nodes, windows, problems and a summary.
-
-    ``complete`` lists every Pod that a warning is about.
-    """
+def plan_text(report: Report) -> str:
+    """Return the text that ``noderotation plan --all`` prints: nodes, windows, problems and a summary."""
     plan = report.plan
     blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
-    blocks += risk_blocks(report, complete=complete)
+    blocks += risk_blocks(report)
     findings = [words.finding_line(row) for row in report.findings]
     blocks.append(findings + [f"note: {note}" for note in report.notes])
     blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
     blocks += [comparison_lines(report), list(words.later_expiries(plan))]
     blocks.append([_SHORT_ANSWERS] if len(plan.lives) >= _LONG_PLAN else [])
     # The summary comes last, because the end of the output is what the user sees first in a terminal.
-    blocks.append([f"{words.sums(plan)}.", f"{words.verdict(plan)}."])
+    blocks.append(
+        [f"Worst finding ({harm.code}): {harm.message}" for harm in islice(harms_of(report), 1)]
+    )
+    blocks.append([cost_sentence(report.comparison)] if plan.lives else [])
+    blocks.append([f"{words.sums(plan, report.fleet)}.", f"{words.verdict(plan)}."])
     return "\n\n".join("\n".join(map(printable, block)) for block in blocks if block)
 
 
@@ -171,7 +173,7 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
             for life, detail in trouble.nodes
             if detail or not trouble.fate
         ]
-        yield from (f"  {line}" for line in _shortened(named, "node"))
+        yield from (f"  {line}" for line in named)
         yield f"  What to do: {trouble.advice}"
         yield from (f"  {remedy}" for remedy in trouble.tried)
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from forecast.check_report import Row
 from forecast.model import causes
+from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.safety_status import describe_broken, describe_trial
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
@@ -232,10 +233,15 @@ def _deadline_verdict(plan: Plan) -> str:
     return f"No node will expire in the next {span}{fallback_note}"
 
 
-def sums(plan: Plan) -> str:
-    """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations."""
+def sums(plan: Plan, fleet: Fleet | None = None) -> str:
+    """Return one line with the forecast's period and its numbers of nodes, NodePools and rotations.
+
+    With ``fleet``, the nodes that are already being removed count too.
+    """
     fates = Counter(map(fate, plan.lives))
     existing_count = sum(not life.generation for life in plan.lives)
+    if fleet is not None:
+        existing_count = sum(len(fleet.claims_of(each.pool.name)) for each in plan.pools)
     fallback_note = (
         f", including {fates[FALLBACK]:,} that cannot wait for a new node"
         if fates[FALLBACK]

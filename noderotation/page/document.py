@@ -13,6 +13,7 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
+from forecast.model import drift_outlook
 from forecast.model.causes import with_period
 from forecast.model.plan import Plan
 from forecast.model.pool_status import pool_status_of
@@ -20,7 +21,8 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
 from noderotation.output import words
-from noderotation.output.comparison import measures_table
+from noderotation.output.comparison import measure_rows
+from noderotation.output.harms import harms_of
 from noderotation.output.layout import printable
 from noderotation.page import overview
 from noderotation.page.findings import first_few, group_by_cause
@@ -66,7 +68,9 @@ def render_html(report: Report, *, live: bool = False) -> str:
         pools=pools,
         fleet_chart=FleetChart(plan, pools, report.zone_of()),
         windows=overview.coming_windows(pools),
-        measures=measures_table(report.comparison).rows,
+        measures=measure_rows(report.comparison),
+        worst=next(harms_of(report), None),
+        drift=f"{drift_outlook.headline(report.drift)} {drift_outlook.advice(report.drift)}".strip(),
         groups=group_by_cause(report, pools),
         id_of=_id_of,
         rows=_row_ids(pools),

@@ -23,14 +23,6 @@ from noderotation.page.overview import PoolRow
 from noderotation.page.titles import TITLES
 
 _MAX_NAMED: Final = 3
-_ALL_REPLICAS_MEANING: Final = Meaning(
-    "all replicas of a workload are evicted together",
-    "the workload is down until a new Pod is Ready",
-)
-_ALL_REPLICAS_ADVICE: Final = (
-    "Give the workload a PodDisruptionBudget, and spread its Pods over several nodes with"
-    " topologySpreadConstraints."
-)
 _IMPACTS: Final = {
     words.EXPIRED: "{} will expire",
     words.FALLBACK: "{} will be drained without waiting for a new node",
@@ -59,7 +51,7 @@ class Affected:
 class CauseGroup:
     """Everything that the forecast and the configuration check report about one cause."""
 
-    # The code that the other outputs use for the cause, or "" if they have none.
+    # The code that the other outputs use for the cause.
     code: str
     title: str
     affected: list[Affected] = field(default_factory=list)
@@ -165,6 +157,7 @@ class _Groups:
             pod_risks.REPLICAS_TIED_TO_NODE,
             pod_risks.GRACEFUL_DRAIN_TOO_SHORT,
         }
+        meaning, advice = pod_risks.EXPLANATIONS[pod_risks.ALL_REPLICAS_DOWN]
         named = {risk.pod.key for risk in report.risks if risk.code in codes}
         for workload, outage in first.items():
             pods = (each.pod.key for each in report.comparison.replicas[workload])
@@ -173,9 +166,9 @@ class _Groups:
             start = local(outage.start, report.zone_of(outage.pool), "%a %d %b %H:%M %Z")
             replicas = counted(outage.replicas, "replica")
             detail = f"The workload has {replicas}, and is first down on {start}."
-            effect = _effect("", _ALL_REPLICAS_MEANING)
+            effect = _effect(pod_risks.ALL_REPLICAS_DOWN, meaning)
             each = Affected("workload", workload.title, outage.pool, WARNING, detail, effect)
-            self._add("", _ALL_REPLICAS_MEANING, _ALL_REPLICAS_ADVICE, each)
+            self._add(pod_risks.ALL_REPLICAS_DOWN, meaning, advice, each)
 
     def add_risk(self, risk: pod_risks.PodRisk, report: Report) -> None:
         meaning, advice = pod_risks.EXPLANATIONS[risk.code]

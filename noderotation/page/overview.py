@@ -31,16 +31,13 @@ class PoolRow:
     outlook: str
     # The measures of the NodePool without noderotation.
     alone: Measures
+    # The number of nodes that exist now, including those that are being drained.
+    size: int
 
     @property
     def name(self) -> str:
         """The name of the NodePool."""
         return self.plan.pool.name
-
-    @property
-    def size(self) -> int:
-        """The number of nodes that exist now."""
-        return sum(not life.generation for life in self.plan.lives)
 
     @property
     def busy_windows(self) -> list[WindowDemand]:
@@ -110,7 +107,10 @@ def pool_rows(report: Report) -> list[PoolRow]:
         plan, is_selected = planned.get(name, alone), name in planned
         level, outlook = _outlook(plan, is_selected=is_selected, is_fatal=name in fatal)
         measures = (report.comparison.drain_only or report.comparison.alone).pools[name]
-        rows.append(PoolRow(plan, is_selected, report.zone_of(name), level, outlook, measures))
+        size = len(report.fleet.claims_of(name))
+        rows.append(
+            PoolRow(plan, is_selected, report.zone_of(name), level, outlook, measures, size)
+        )
     return sorted(rows, key=lambda row: (LEVELS.index(row.level), -len(row.expiries), row.name))
 
 
@@ -142,11 +142,12 @@ def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:
         level = GOOD if is_calm else WARNING
     if not report.plan.pools and report.alone.lives:
         total = report.comparison.alone.total
-        nodes = counted(total.expired, "node") if total.expired else "no node"
+        nodes = counted(total.drained, "node") if total.drained else "no node"
+        verb = "expire" if total.expired == total.drained else "be replaced"
         span = format_human_duration(report.alone.assumed.span)
         share = f"{total.in_working_hours:,}" if total.in_working_hours else "none"
-        by_day = f", {share} of them in working hours" if total.expired else ""
-        return level, f"With Karpenter alone, {nodes} will expire in the next {span}{by_day}"
+        by_day = f", {share} of them in working hours" if total.drained else ""
+        return level, f"With Karpenter alone, {nodes} will {verb} in the next {span}{by_day}"
     sentence = words.verdict(report.plan)
     if unselected:
         nodes = counted(sum(len(row.expiries) for row in unselected), "node")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from click.testing import CliRunner
 
 from noderotation.commands.main import group
@@ -12,7 +13,7 @@ from tests.docs.pages import ROOT
 
 def test_every_line_of_example_output_is_printed() -> None:
     fleet = [str(ROOT / "examples" / "fleet"), "--at", "2026-11-02T16:00:00Z"]
-    commands = (["plan", *fleet, "--for", "8d"], ["status", "-f", *fleet])
+    commands = (["plan", *fleet, "--for", "8d", "--all"], ["status", "-f", *fleet])
     printed = {
         line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()
     }
@@ -22,7 +23,10 @@ def test_every_line_of_example_output_is_printed() -> None:
     assert [line for line in shown if line not in printed] == []
 
 
-def test_each_example_answer_is_printed_by_the_command_above_it() -> None:
+def test_each_example_answer_is_printed_by_the_command_above_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
     page = (ROOT / "docs" / "questions.md").read_text()
     examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
     assert len(examples) == 5

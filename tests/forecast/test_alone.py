@@ -133,8 +133,12 @@ def test_both_sides_have_the_same_measures_and_the_text_admits_a_draw() -> None:
         "singleReplicaWorkloadsDown": (1, 1),
         "workloadsDownInWorkingHours": (2, 0),
         "downtimeSeconds": (600, 60),
+        "evictions": (3, 3),
+        "extraNodeSeconds": (1200, 1800),
     }
-    assert "their only replica 1 1 same" in " ".join(run("plan --for 3d", *objects).stdout.split())
+    assert "their only replica 1 1 same" in " ".join(
+        run("plan --all --for 3d", *objects).stdout.split()
+    )
 
 
 def test_a_policy_that_replaces_more_nodes_is_called_worse() -> None:

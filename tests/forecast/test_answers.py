@@ -137,7 +137,7 @@ def test_long_names_cost_a_column_instead_of_the_workloads_that_go_down() -> Non
     short, full = (run(f"plan {flag}", *objects).output for flag in ("", "--all"))
     assert max(map(len, short.splitlines())) <= 100
     assert ("ReplicaSet shop/app" in short, "1 column. Add --all" in short) == (True, True)
-    assert ("FIRST EXPIRY" in short, "FIRST EXPIRY" in full) == (False, True)
+    assert ("FIRST DRAIN" in short, "FIRST DRAIN" in full) == (False, True)
 
 
 def test_the_cause_with_the_most_nodes_comes_first() -> None:
@@ -148,7 +148,7 @@ def test_the_cause_with_the_most_nodes_comes_first() -> None:
 
 def test_only_a_long_plan_points_out_the_short_answers() -> None:
     many = (node(f"n{n}", "200h") for n in range(50))
-    texts = ask("")[1], ask("", policy(), pool(), *many)[1]
+    texts = ask("--all")[1], ask("--all", policy(), pool(), *many)[1]
     assert ["For a short answer, add --next-window" in text for text in texts] == [False, True]
 
 

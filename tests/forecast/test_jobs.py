@@ -30,9 +30,11 @@ def test_a_node_with_a_job_is_closed_ahead_of_its_turn(protection: str) -> None:
     plan = planned(*objects)
     assert (starts(plan), closings(plan)) == ("a 2 02:00, b 2 02:25", ["00:30", ""])
     assert (plan["summary"]["closedHours"], missed(plan)) == (1.8, {})
-    text = run("plan --for 3d", *objects).stdout
+    text = run("plan --all --for 3d", *objects).stdout
     assert "closed to new Pods from Mon 02 Nov 00:30 UTC" in text
-    local = run("plan --for 3d", policy("03:00-07:00", "Europe/Berlin", jobs=JOBS), *objects[1:])
+    local = run(
+        "plan --all --for 3d", policy("03:00-07:00", "Europe/Berlin", jobs=JOBS), *objects[1:]
+    )
     assert "closed to new Pods from Mon 02 Nov 01:30 CET" in local.stdout
     assert "closes 1 node to new Pods, for 1.8 hours in total. It assumes" in text
 
@@ -108,6 +110,6 @@ def test_a_job_on_a_closed_node_can_outlast_close_before() -> None:
 
 def test_closing_is_not_advised_for_a_job_that_outlasts_its_node() -> None:
     expire = policy(NIGHT, safety={"onLastChance": "Expire"})
-    text = run("plan --for 3d", expire, pool(), A, job_pod("a", "", ran="288h")).stdout
+    text = run("plan --all --for 3d", expire, pool(), A, job_pod("a", "", ran="288h")).stdout
     assert "1 node will expire" in text
     assert "set jobs.closeBefore to" not in text

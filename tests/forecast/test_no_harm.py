@@ -91,7 +91,7 @@ def test_a_blocker_that_may_end_is_not_forced(objects: list[Object], doubt: str)
     ],
 )
 def test_the_advice_asks_for_something_that_is_not_yet_so(blocker: Object, advice: str) -> None:
-    assert advice in run("plan --for 3d", policy(NIGHT), pool(), A, blocker).stdout
+    assert advice in run("plan --all --for 3d", policy(NIGHT), pool(), A, blocker).stdout
 
 
 @pytest.mark.parametrize("command", ["status", "status api"])

@@ -28,7 +28,7 @@ def plan(*flags: str, text: str = "") -> Result:
 @pytest.mark.parametrize(
     ("flags", "file"),
     [
-        ("--for 8d", GOLDEN / "fleet.txt"),
+        ("--for 8d --all", GOLDEN / "fleet.txt"),
         ("--for 8d --output json", GOLDEN / "fleet.json"),
         ("--for 2d --failure-rate 0.5 --output json", GOLDEN / "failures.json"),
         ("--for 8d --output svg", ROOT / "docs" / "plan.svg"),
@@ -140,7 +140,7 @@ def test_a_file_over_the_limit_is_refused(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def test_names_cannot_steer_a_terminal() -> None:
-    said = run("plan", policy(), pool(), node("a\x1b[2J\nb", "20h")).stdout
+    said = run("plan --all", policy(), pool(), node("a\x1b[2J\nb", "20h")).stdout
     assert r"a\x1b[2J\nb" in said
 
 
@@ -153,7 +153,7 @@ def test_files_are_planned_without_loading_a_client_or_a_template_engine() -> No
 
 def test_windows_that_say_the_same_are_one_line() -> None:
     asked = pool(marks=ours(due_before=at("0s")))
-    told = run("plan --for 10d", policy(suspend=True), asked, node("a", "300h")).stdout
+    told = run("plan --all --for 10d", policy(suspend=True), asked, node("a", "300h")).stdout
     assert told.count("9 more windows have the same numbers, up to ") == 1
 
 

@@ -59,7 +59,7 @@ def test_each_harmed_pod_has_a_finding(
     is_single = not policies and code in {"PDBExhausted", "PodGracePeriodTooLong"}
     expected = [(code, name)] + [("SingleReplica", name)] * is_single
     assert risks(planned(*policies, pool(), A, *objects)) == expected
-    text = run("plan --for 3d", *policies, pool(), A, *objects).stdout
+    text = run("plan --all --for 3d", *policies, pool(), A, *objects).stdout
     assert (code in text, name in text) == (True, True)
 
 
@@ -76,8 +76,8 @@ def test_many_pods_with_one_problem_are_one_short_warning() -> None:
     for n, each in enumerate(bare):
         each["metadata"]["name"] = f"debug-{n}"
     short, full = (run(f"plan {flag}", WARN, pool(), A, *bare).stdout for flag in ("", "--all"))
-    assert (short.count("has no owner"), full.count("has no owner")) == (5, 40)
-    assert "This list omits 35 Pods. Add --all" in short
+    assert (short.count("PodWithoutOwner"), full.count("has no owner.")) == (1, 40)
+    assert "39 more Pods" in short
 
 
 @pytest.mark.parametrize("grace", ["1h", None])
@@ -148,7 +148,7 @@ def test_a_node_that_will_expire_after_the_plan_says_so(
     assert {
         n["nodeClaim"]: n["expiresLater"]["reason"] for n in staying if n["expiresLater"]
     } == later
-    done = run("plan --for 1h", policy(), pool(), *nodes)
+    done = run("plan --all --for 1h", policy(), pool(), *nodes)
     assert (done.exit_code, done.stdout.count("will expire after the plan ends")) == (0, len(later))
 
 
@@ -158,7 +158,7 @@ def test_a_node_that_is_rotated_early_does_not_count_as_due() -> None:
     assert (first["demand"], first["rotations"] > 0) == (0, True)
     rows = [
         line
-        for line in run("plan --for 7d", *objects).stdout.splitlines()
+        for line in run("plan --all --for 7d", *objects).stdout.splitlines()
         if "not yet due (" in line
     ]
     assert (len(rows) > 0, "too short" in "".join(rows)) == (True, False)

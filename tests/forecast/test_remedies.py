@@ -43,7 +43,7 @@ def test_a_change_is_advised_only_for_a_cause_of_which_it_saves_a_node() -> None
     advised = {each["reason"]: each["advice"] for each in planned(*world)["missed"]}
     assert advised["NoWindow"].startswith("Allow more hours")
     assert "set surge.parallelism to 2" in advised["WindowsFull"]
-    text = run("plan --for 3d", *world).stdout
+    text = run("plan --all --for 3d", *world).stdout
     assert "noderotation suggest" not in text + str(advised)
     assert text.count("If you set surge.parallelism to 2") == 1
     assert "will be 1 instead of 2 in the whole NodePool." in text

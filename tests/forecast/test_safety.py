@@ -247,14 +247,14 @@ def test_a_halted_pool_rotates_nothing_and_the_plan_says_why() -> None:
 
 @pytest.mark.parametrize("output", ["text", "html"])
 def test_a_halt_fails_a_plan_that_ends_before_any_deadline(output: str) -> None:
-    done = run(f"plan --for 1h --output {output}", policy(), HALTED, A)
+    done = run(f"plan --all --for 1h --output {output}", policy(), HALTED, A)
     assert done.exit_code == 1
     assert [fact for fact in (*FACTS, "NodePool api is halted.") if fact not in done.stdout] == []
 
 
 def test_the_plan_blames_the_halt_and_not_the_length_of_the_windows() -> None:
     text = run(
-        "plan", policy(), HALTED, *(node(f"n{number}", "44h") for number in range(30))
+        "plan --all", policy(), HALTED, *(node(f"n{number}", "44h") for number in range(30))
     ).stdout
     assert "the NodePool is halted" in text
     assert "the window is too short for all waiting nodes" not in text
@@ -426,5 +426,5 @@ def test_recreate_continues_once_a_newer_node_has_registered(since: str, rotatio
 
 @pytest.mark.parametrize("output", ["text", "json"])
 def test_the_advice_for_a_halt_names_the_pool(output: str) -> None:
-    text = run(f"plan --for 3d --output {output}", policy(), HALTED, A).stdout
+    text = run(f"plan --all --for 3d --output {output}", policy(), HALTED, A).stdout
     assert "Fix the cause of the failure, or run `noderotation resume api`." in text

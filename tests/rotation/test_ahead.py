@@ -88,7 +88,7 @@ def test_a_burst_starts_as_late_as_the_margin_allows_and_the_plan_shows_the_cost
     # The nodes become due on the 5th at 18:43.
     costs = [each["lifetimeGivenUpSeconds"] // 3600 for each in plan["rotations"][:3]]
     assert (costs, plan["summary"]["lifetimeGivenUpSeconds"] // 3600) == ([40, 16, 16], 73)
-    text = run("plan --for 7d", AHEAD, pool(), *burst(7)).stdout
+    text = run("plan --all --for 7d", AHEAD, pool(), *burst(7)).stdout
     assert "1d16h before it is due, so that other nodes do not expire" in text
     assert "3 early rotations, up to 1d16h before a node is due" in text
 
@@ -120,7 +120,7 @@ def test_check_and_plan_recommend_the_setting_only_where_it_saves_a_node() -> No
         0,
     )
     assert "BurstShortfall" not in run("check", AHEAD, pool(), *burst(8)).stdout
-    for command in ("check", "plan"):
+    for command in ("check", "plan --all"):
         text = run(command, policy(), pool(), *burst(8, "20h")).stdout
         assert "will expire" in text
         assert "rotateAhead" not in text

@@ -140,11 +140,12 @@ def test_the_stated_life_is_the_planned_one(days: list[str], life: str, age: str
 
 def test_plan_recommends_the_calendar_where_it_saves_a_tenth() -> None:
     advice, nodes = "set ageThreshold to calendar", [node(f"n{n}", "300h") for n in range(30)]
-    assert f"{advice}." in run("plan", on(WEEKDAYS), pool(), nodes[0]).stdout
+    assert f"{advice}." in run("plan --all", on(WEEKDAYS), pool(), nodes[0]).stdout
     assert (
-        f"{advice} and set rotateAhead to true." in run("plan", on(WEEKDAYS), pool(), *nodes).stdout
+        f"{advice} and set rotateAhead to true."
+        in run("plan --all", on(WEEKDAYS), pool(), *nodes).stdout
     )
-    assert advice not in run("plan", on(DAYS), pool(), nodes[0]).stdout
+    assert advice not in run("plan --all", on(DAYS), pool(), nodes[0]).stdout
 
 
 @pytest.mark.parametrize(("size", "life"), [(1, "603h"), (16, "675h")])
@@ -198,7 +199,7 @@ def test_an_exclusion_that_has_begun_names_only_the_nodes_that_expire_in_it() ->
 def test_plan_does_not_call_a_blocked_window_too_short(
     world: tuple[Object, ...], remark: str
 ) -> None:
-    text = run("plan --for 2d", *world, node("a", "40h")).stdout
+    text = run("plan --all --for 2d", *world, node("a", "40h")).stdout
     assert (remark in text, "too short" in text) == (True, False)
 
 

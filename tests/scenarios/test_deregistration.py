@@ -95,7 +95,9 @@ def test_status_and_plan_show_the_wait_and_the_uninstall_ends_it(stage: Pools) -
     assert "deregistrationDelay ends in 2m" in " ".join(stage.command("status", now).output.split())
     planned = json.loads(stage.command("plan", "--output=json", now).output)["rotations"][0]
     assert planned["drainStart"] == rotation["deregisteringUntil"]
-    assert "first waits 3m for load balancers" in " ".join(stage.command("plan").output.split())
+    assert "first waits 3m for load balancers" in " ".join(
+        stage.command("plan", "--all").output.split()
+    )
 
     stage.api.delete("DecoratorController", names.DECORATOR_CONTROLLER)
     assert stage.command("sweep").status == 0

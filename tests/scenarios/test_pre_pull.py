@@ -84,7 +84,7 @@ def test_status_and_plan_show_a_pull_and_the_uninstall_removes_it(stage: Pools) 
     assert (pool["reason"], rotation["boundSeconds"]) == ("PrePulling", 15 * MINUTE)
     assert (rotation["prePull"]["state"], rotation["prePull"]["missing"]) == ("pulling", 1)
     assert "is pulling 1 image onto" in " ".join(stage.command("status").output.split())
-    assert "the pre-pull is assumed to take 2m" in stage.command("plan").output
+    assert "the pre-pull is assumed to take 2m" in stage.command("plan", "--all").output
     planned = json.loads(
         stage.command("plan", "--output=json", f"--at={stamp(stage.now())}").output
     )["rotations"][0]

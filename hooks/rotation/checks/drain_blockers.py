@@ -167,11 +167,12 @@ def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
             f"matches {len(matching)} PodDisruptionBudgets, including {pdb_names}; Kubernetes"
             " cannot evict a Pod that matches more than one"
         )
-    refused = matching and _refuses_eviction(matching[0], pod)
+    refused = matching and refuses_eviction(matching[0], pod)
     return f"PodDisruptionBudget {matching[0].name} allows no disruption" if refused else ""
 
 
-def _refuses_eviction(budget: Budget, pod: Pod) -> bool:
+def refuses_eviction(budget: Budget, pod: Pod) -> bool:
+    """Return whether the PodDisruptionBudget, which selects the running Pod, refuses its eviction now."""
     ready = any(kind == "Ready" and status == _TRUE for kind, status, _ in pod.conditions)
     evicts_unready = budget.always_evicts_unhealthy or budget.enough_healthy
     return budget.allowed <= 0 and (ready or not evicts_unready)

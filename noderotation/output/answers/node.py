@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from forecast.model import causes
+from forecast.model.draining import describe_drains
+from forecast.model.obstacles import DRAIN_FORCED
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.report import Report
@@ -14,6 +16,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from noderotation.output import words
 from noderotation.output.answers import parts
+from noderotation.output.harms import pod_harms
 from noderotation.output.layout import Block, Items
 
 
@@ -41,6 +44,10 @@ def one_node(
         yield f"The node belongs to NodePool {claim.pool}. {words.schedule_of(policy)}"
     if life.turn is not None and report.comparison.replicas and not claim.deleting:
         yield parts.outage_sentence(report.comparison.expected.outages)
+    yield from describe_drains(report.draining)
+    yield from (
+        h.message for h in pod_harms(report) if h.code in {Reason.DRAIN_CANNOT_END, DRAIN_FORCED}
+    )
     if life.rotation is not None and not life.generation:
         yield from _alone(report, life)
     yield from parts.remarks(report, complete=complete)
@@ -48,6 +55,8 @@ def one_node(
 
 def _absence(report: Report, claim: Claim) -> str:
     name = words.claim_and_node(claim.name, claim.node_name)
+    if description := " ".join(describe_drains(report.draining)):
+        return description
     if claim.name not in report.fleet.claims:
         return f"{name} does not exist yet, and is neither rotated nor expired within the plan."
     if claim.pool not in report.fleet.node_pools:
@@ -134,4 +143,7 @@ def _alone(report: Report, life: SimulatedNode) -> Iterator[str]:
         hours = "in" if side.in_working_hours else "outside"
         deadline = parts.when(report, life.deadline, life.claim.pool)
         down = f" {parts.outage_sentence(side.outages)}" if report.comparison.replicas else ""
-        yield f"With Karpenter alone, the node expires on {deadline}, {hours} working hours.{down}"
+        yield (
+            f"With Karpenter alone, the node expires on {deadline}, and its Pods stop {hours}"
+            f" working hours.{down}"
+        )

@@ -18,7 +18,7 @@ from noderotation.output import words
 from noderotation.output.layout import Block, Items, Table
 from noderotation.output.pod_risks import risk_blocks, risk_summaries
 
-SUGGEST: Final = "No RotationPolicy applies to these nodes. To get one, run `noderotation suggest`."
+SUGGEST: Final = "No RotationPolicy applies. To get one, run `noderotation suggest`."
 _DAYS_WITHOUT_YEAR: Final = 300
 
 
@@ -81,21 +81,23 @@ def _findings(report: Report, severity: str) -> Iterator[str]:
     return (words.finding_line(row) for row in report.findings if row.finding.severity == severity)
 
 
-def late_nodes(report: Report) -> Items:
-    """Return why nodes are not rotated in time, each cause with the best change that was tested.
-
-    The causes with the most nodes come first, because the list may be cut.
-    """
+def late_troubles(report: Report) -> list[tuple[str, words.Trouble]]:
+    """Return each cause of late nodes with its NodePool's name. Those with the most nodes come first."""
     late = [
         (pool.pool.name, trouble)
         for pool in report.plan.pools
         for trouble in words.troubles(pool)
         if trouble.fate
     ]
+    return sorted(late, key=lambda each: -len(each[1].nodes))
+
+
+def late_nodes(report: Report) -> Items:
+    """Return why nodes are not rotated in time, each cause with the best change that was tested."""
     rows = [
         f"In NodePool {name}, {trouble.title}, because {trouble.meaning.clause}."
         f" {trouble.tried[0] if trouble.tried else trouble.advice}"
-        for name, trouble in sorted(late, key=lambda each: -len(each[1].nodes))
+        for name, trouble in late_troubles(report)
     ]
     return Items("cause", rows, wanted=3)
 
@@ -119,15 +121,19 @@ def remarks(
 ) -> list[Block]:
     """Return the warnings and the notes. With ``settings``, warnings about the configuration are included."""
     risks = (
-        [line for block in risk_blocks(report, complete=True) for line in block]
+        [line for block in risk_blocks(report) for line in block]
         if complete
         else list(risk_summaries(report))
     )
     warnings = [*risks, *node_warnings(report, pods)]
     warnings += _findings(report, "warning") if settings else ()
+    return [Items("warning", warnings), *note_lists(report)]
+
+
+def note_lists(report: Report, wanted: int = 1) -> list[Block]:
+    """Return the notes. The one about Jobs is the first to be left out."""
     notes = [f"note: {note}" for note in report.notes if note != JOB_NOTE]
     return [
-        Items("warning", warnings),
-        Items("note", notes, is_urgent=True),
+        Items("note", notes, wanted=wanted, is_urgent=True),
         Items("note", [f"note: {JOB_NOTE}"] if JOB_NOTE in report.notes else [], wanted=0),
     ]

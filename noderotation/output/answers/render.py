@@ -7,7 +7,14 @@ from forecast.selection import Selection
 from noderotation.console import to_json
 from noderotation.output.answers import node, overview, window, workload
 from noderotation.output.json_output import plan_json
-from noderotation.output.layout import SCREEN, Block, Screen, fit_to_screen, screen_lines
+from noderotation.output.layout import (
+    SCREEN,
+    SCREEN_HEIGHT,
+    Block,
+    Screen,
+    fit_to_screen,
+    screen_lines,
+)
 from noderotation.output.markdown import markdown_text
 
 
@@ -24,9 +31,11 @@ def render_answer(
         return to_json(fields | plan_json(report))
     screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
     blocks = blocks if complete else fit_to_screen(blocks, screen)
-    return (
-        markdown_text(blocks) if output == "markdown" else "\n".join(screen_lines(blocks, screen))
-    )
+    if output == "markdown":
+        return markdown_text(blocks)
+    lines = screen_lines(blocks, screen)
+    # If the rows that must be shown fill the screen, the empty lines make room.
+    return "\n".join(lines if complete or len(lines) <= SCREEN_HEIGHT else filter(None, lines))
 
 
 def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bool) -> list[Block]:
@@ -36,8 +45,7 @@ def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bo
         return list(node.one_node(report, selection, selection.claim, complete=complete))
     if selection.windows is not None:
         return list(window.next_window(whole, report, selection, complete=complete))
-    is_planned = report.has_policy and (selection.pool is None or report.plan.pools)
-    summary = overview.planned if is_planned else overview.karpenter_alone
+    summary = overview.planned if report.plan.pools else overview.karpenter_alone
     return list(summary(report, selection.pool, complete=complete))
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from forecast.model.comparison import Side, downtime_of
+from forecast.model.draining import describe_drains
 from forecast.model.evictions import POD_START
 from forecast.model.moves import PodMove, most_pods_away
 from forecast.model.pod_risks import EXPLANATIONS, JOB_INTERRUPTED, is_let_finish
@@ -43,6 +44,7 @@ def one_workload(
             f"{workload.title} has {counted(unplanned, 'Pod')} on a node that is being drained"
             " now, or whose NodePool is not in the plan. The rest of this answer ignores that node."
         )
+        yield Items("drain", list(describe_drains(report.draining)), wanted=3, is_urgent=True)
     if workload.finite:
         yield _job_headline(report, workload, scope)
         stops = [move.left for move in comparison.alone.moves[workload] if move.left]
@@ -52,14 +54,16 @@ def one_workload(
                 f" running on {parts.when(report, min(stops))}."
             )
     else:
-        yield f"{workload.title} {_fate(report, comparison.expected, workload, scope)}"
+        fate = _fate(report, comparison.expected, workload, scope)
+        yield f"{workload.title} {fate}"
         if report.has_policy:
             alone = _fate(report, comparison.alone, workload, scope)
-            yield f"With Karpenter alone, the {workload.kind} {alone}"
+            outcome = "result is the same." if alone == fate else f"{workload.kind} {alone}"
+            yield f"With Karpenter alone, the {outcome}"
         yield _protection(replicas)
     if selection.windows is not None:
         yield Items("window", list(window_sentences(report, selection)))
-    protection = report.fleet.protection_of(replicas[0].pod)
+    protection = comparison.protections[workload]
     if protection.why_not and comparison.expected.outages and workload not in comparison.ties:
         yield f"The plan does not count on the graceful drain, because {protection.why_not}."
     yield parts.fatal_findings(report)
@@ -110,19 +114,18 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
     count += f", {by_day} in working hours." if moved else "."
     replicas = report.comparison.replicas[workload]
     ready = sum(replica.pod.ready for replica in replicas)
+    stuck = next((move for move in moves if move.how == "stuck"), None)
+    if stuck and not outages and workload not in report.comparison.ties:
+        claim = stuck.drain.life.claim
+        return (
+            f"blocks the drain of NodeClaim {claim.name} from"
+            f" {parts.when(report, stuck.drain.start, claim.pool)}. The drain is stuck for as long as"
+            f" {stuck.replica.blocker} prevents the eviction.{count}"
+        )
     if not ready:
         return f"has no Ready Pod now.{count}"
     if not outages:
-        fewest = ready - most_pods_away(moves)
-        if fewest < ready and workload in report.comparison.ties:
-            return f"drops to {fewest} of {len(replicas)} Ready Pods {scope}, and blocks the drain.{count}"
-        is_stateful = workload.kind not in {"Deployment", "ReplicaSet"}
-        if is_stateful and fewest < ready and 2 * fewest <= len(replicas):
-            return (
-                f"drops to {fewest} of {len(replicas)} Ready Pods {scope}, and is then down if it needs"
-                f" a quorum.{count}"
-            )
-        return f"stays available {scope}.{count}"
+        return _availability(report, workload, ready - most_pods_away(moves), scope) + count
     first = parts.when(report, outages[0].start, outages[0].pool)
     if outages[0].end is None:
         return f"is deleted on {first}, and nothing creates the Pod again."
@@ -131,6 +134,18 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
         f"is down {times} {scope}, for about {roughly(downtime_of(outages))} in total,"
         f" {'on' if len(outages) == 1 else 'first on'} {first}.{count}"
     )
+
+
+def _availability(report: Report, workload: Workload, fewest: int, scope: str) -> str:
+    """Return the rest of a sentence about a workload that keeps at least ``fewest`` Ready Pods."""
+    replicas = report.comparison.replicas[workload]
+    if fewest < sum(replica.pod.ready for replica in replicas):
+        drop = f"drops to {fewest} of {len(replicas)} Ready Pods {scope}"
+        if workload in report.comparison.ties:
+            return f"{drop}, and blocks the drain."
+        if workload.kind not in {"Deployment", "ReplicaSet"} and 2 * fewest <= len(replicas):
+            return f"{drop}, and is then down if it needs a quorum."
+    return f"stays available {scope}."
 
 
 def _job_headline(report: Report, workload: Workload, scope: str) -> str:
@@ -172,7 +187,9 @@ def _move_table(report: Report, selection: Selection, workload: Workload) -> Tab
                 life.node_name or life.claim.name,
                 parts.when(report, _stop(report, move) or move.drain.start, life.claim.pool),
                 _how(report, move),
-                parts.when(report, other and other.left, life.claim.pool).rsplit(" ", 1)[0],
+                "stuck"
+                if other and not (other.left or workload.finite)
+                else parts.when(report, other and other.left, life.claim.pool).rsplit(" ", 1)[0],
             )
         )
     if selection == Selection(workload=workload):

@@ -33,7 +33,7 @@ print(json.dumps({
     "sync": [decision.reason, *(line.warning for line in decision.reports)],
     "events": [[each.reason, each.kind, each.warning, each.note] for each in decision.events],
     "docs": generate((ROOT / "docs/reasons.md").read_text()),
-    **{words: run(words, *objects).stdout for words in ("status", "plan", "plan --output html")},
+    **{words: run(words, *objects).stdout for words in ("status", "plan --all", "plan --output html")},
 }))
 """
 
@@ -56,8 +56,8 @@ def test_the_event_the_log_the_commands_and_the_docs_follow_from_one_entry(tmp_p
     assert note.startswith("No rotation starts, because a storm is raging. ")
     assert note.endswith(". Wait for calm.")
     assert "SolarStorm" in seen["status"]
-    assert "because a storm is raging" in seen["plan"]
-    assert "What to do: Wait for calm." in seen["plan"]
+    assert "because a storm is raging" in seen["plan --all"]
+    assert "What to do: Wait for calm." in seen["plan --all"]
     assert "A storm is raging" in seen["plan --output html"]
     assert "| `SolarStorm` | A storm is raging. Wait for calm. |" in seen["docs"]
     assert "| `SolarStorm` | NodePool | Warning | When a storm is raging. |" in seen["docs"]

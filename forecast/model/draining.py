@@ -1,0 +1,105 @@
+"""Find the nodes that Karpenter is draining now, and what blocks their drains."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from forecast.model.fleet import Fleet
+from forecast.wording import roughly
+from hooks.rotation.checks.drain_blockers import (
+    describe_blocking_pods,
+    describe_unevictable_pods,
+    do_not_disrupt_blocker,
+    join_first,
+    pods_to_drain,
+    refuses_eviction,
+)
+from hooks.rotation.model.durations import elapsed
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.policy.schedule import duration_or_none
+
+_LONG_DRAIN: Final = timedelta(hours=1)
+"""A healthy drain also waits for PodDisruptionBudgets, but rarely for this long."""
+UNBLOCK_ADVICE: Final = (
+    "Let the Pods be evicted: repair or add replicas, relax the PDB, or remove do-not-disrupt."
+)
+
+
+class DrainingNode(NamedTuple):
+    """A node whose NodeClaim has been deleted, and still exists."""
+
+    claim: Claim
+    duration: timedelta
+    # A description of each Pod that blocks the drain now.
+    blockers: Sequence[str]
+    # The PodDisruptionBudgets and annotations that protect those Pods.
+    guards: Sequence[str]
+    is_stuck: bool
+
+    @property
+    def description(self) -> str:
+        """Sentences that name the node and the blocking Pods, and say when the drain ends."""
+        node = f" (Node {self.claim.node_name})" if self.claim.node_name else ""
+        text = f"NodeClaim {self.claim.name}{node} has been draining for {roughly(self.duration)}"
+        if not self.blockers:
+            return f"{text}."
+        text += f", blocked by Pod {join_first(self.blockers, 3)}."
+        grace = duration_or_none(self.claim.termination_grace_period)
+        if grace is None:
+            return f"{text} The drain has no time limit."
+        if grace <= self.duration:
+            return f"{text} Its terminationGracePeriod has passed, so check that Karpenter runs."
+        return f"{text} Karpenter forces the drain within {roughly(grace - self.duration)}."
+
+    @property
+    def advice(self) -> str:
+        """What the user can do if the drain is stuck."""
+        if self.guards:
+            return UNBLOCK_ADVICE
+        return (
+            f"To see what Karpenter waits for, run `kubectl describe nodeclaim {self.claim.name}`."
+        )
+
+
+def draining_nodes(fleet: Fleet, claims: Iterable[Claim], now: datetime) -> list[DrainingNode]:
+    """Return those of the NodeClaims that are being drained, the longest drain first."""
+    nodes = []
+    for claim in (each for each in claims if each.deleting):
+        pods = pods_to_drain(fleet.pods_on(claim.node_name))
+        budgets = [pdb for name in {pod.namespace for pod in pods} for pdb in fleet.budgets(name)]
+        duration = elapsed(claim.deleting_since or now, now)
+        lasting = (pod for pod in pods if not pod.runs_to_completion)
+        is_endless = claim.termination_grace_period is None and bool(
+            describe_unevictable_pods(lasting, budgets, fleet.is_rolled)
+        )
+        guards = sorted({guard for pod in pods for guard in _guards(pod, budgets, now)})
+        blockers = describe_blocking_pods(pods, budgets, now)
+        nodes.append(
+            DrainingNode(claim, duration, blockers, guards, is_endless or duration > _LONG_DRAIN)
+        )
+    return sorted(nodes, key=lambda node: -node.duration)
+
+
+def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
+    """Yield a description of each drain that is blocked or stuck, and give each piece of advice once."""
+    given = set()
+    for node in nodes:
+        if node.is_stuck and node.advice not in given:
+            given.add(node.advice)
+            yield f"{node.description} {node.advice}"
+        elif node.is_stuck or node.blockers:
+            yield node.description
+
+
+def _guards(pod: Pod, budgets: Sequence[Budget], now: datetime) -> Iterator[str]:
+    if pod.deleting:
+        return
+    if do_not_disrupt_blocker(pod, now):
+        yield f"do-not-disrupt on Pod {pod.key}"
+    matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
+    for pdb in matching:
+        if len(matching) > 1 or refuses_eviction(pdb, pod):
+            yield f"PDB {pdb.namespace}/{pdb.name}"

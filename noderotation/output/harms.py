@@ -1,0 +1,196 @@
+"""Rank everything that a forecast has found by the harm that it does."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from forecast.model import causes, pod_risks
+from forecast.model.drain_effects import kills_job
+from forecast.model.draining import UNBLOCK_ADVICE
+from forecast.model.moves import Outage, PodMove
+from forecast.model.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
+from forecast.report import Report
+from forecast.wording import counted, roughly
+from hooks.rotation.model.codes import ObjectCode
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reasons import Reason
+from noderotation.output.answers.parts import late_troubles, when
+from noderotation.output.pod_risks import describe_risk
+
+_OUTAGE_CAUSES: Final = frozenset(
+    {
+        pod_risks.REPLICAS_ON_ONE_NODE,
+        pod_risks.REPLICAS_TIED_TO_NODE,
+        pod_risks.GRACEFUL_DRAIN_TOO_SHORT,
+        pod_risks.GRACE_PERIOD_TOO_LONG,
+        pod_risks.SINGLE_STATEFUL_POD,
+    }
+)
+_MAX_NAMED: Final = 3
+
+
+class Harm(NamedTuple):
+    """One kind of problem, described by its first case."""
+
+    code: str
+    message: str
+    # Further sentences, which say what to do.
+    advice: str = ""
+
+
+def harms_of(report: Report) -> Iterator[Harm]:
+    """Yield one entry for each kind of problem, the most harmful first."""
+    # The outputs have a headline of their own for drift.
+    seen: set[str] = {ObjectCode.KARPENTER_REPLACES_DRIFTED, ObjectCode.DRIFTED_NODES_STAY}
+    for source in (_fatal, _stuck_now, pod_harms, _late_nodes, _single_replicas, _warnings):
+        for harm in source(report):
+            # Each NodePool with late nodes needs its own change.
+            if harm.code not in seen or source is _late_nodes:
+                seen.add(harm.code)
+                yield harm
+
+
+def _fatal(report: Report) -> Iterator[Harm]:
+    rows = [row for row in report.findings if row.finding.severity == "fatal"]
+    for row in rows:
+        code = row.finding.code
+        pools = sorted({each.pool for each in rows if each.pool and each.finding.code == code})
+        place = f"in NodePool {format_name_list(pools, _MAX_NAMED)}"
+        place = place if pools else f"under RotationPolicy {row.policy}"
+        yield Harm(code, f"A fatal problem stops all rotations {place}.", row.finding.message)
+
+
+def _stuck_now(report: Report) -> Iterator[Harm]:
+    stuck = [node for node in report.draining if node.is_stuck]
+    if stuck:
+        names = [
+            f"{node.claim.name} for {roughly(node.duration)}"
+            + (f" (blocked by {format_name_list(node.guards, 1)})" if node.guards else "")
+            for node in stuck
+        ]
+        subject = f"{counted(len(stuck), 'node')} {'are' if stuck[1:] else 'is'}"
+        message = f"{subject} stuck draining now: {format_name_list(names, _MAX_NAMED)}."
+        yield _harm(Reason.DRAIN_STUCK, message, stuck[0].advice)
+
+
+def pod_harms(report: Report) -> Iterator[Harm]:
+    """Yield the serious harms that the predicted moves of Pods show, the worst first."""
+    side = report.comparison.expected
+    lasting = [move for key, own in side.moves.items() if not key.finite for move in own]
+    if stuck := [move for move in lasting if move.how == "stuck"]:
+        first = _first(stuck)
+        claim, count = first.drain.life.claim, len({move.drain.life for move in stuck})
+        yield _harm(
+            Reason.DRAIN_CANNOT_END,
+            f"The drain of NodeClaim {claim.name} starts on"
+            f" {when(report, first.drain.start, claim.pool)} and never ends, because"
+            f" {first.replica.blocker} blocks Pod {first.replica.pod.key}.{_more(count, 'node')}",
+            _unblock_advice(first),
+        )
+    if outages := [outage for outage in side.outages if outage.replicas > 1]:
+        yield _outage_harm(report, outages)
+    if forced := [move for move in lasting if move.how == "forced"]:
+        first = _first(forced)
+        why = "when its node's terminationGracePeriod runs out"
+        advice = "Raise terminationGracePeriod in the NodePool's template."
+        if first.replica.lasting_blocker or first.replica.exhausted_budget:
+            why, advice = (
+                f"because {first.replica.blocker} blocks its eviction",
+                _unblock_advice(first),
+            )
+        yield _harm(DRAIN_FORCED, _describe_stops(report, forced, "force-deleted", why), advice)
+    jobs = (move for key, own in side.moves.items() if key.finite for move in own)
+    if killed := [move for move in jobs if kills_job(move, report.comparison.job_ends)]:
+        message = _describe_stops(report, killed, "killed", "before its Job is expected to finish")
+        yield _harm(
+            pod_risks.JOB_INTERRUPTED, message, pod_risks.EXPLANATIONS[pod_risks.JOB_INTERRUPTED][1]
+        )
+    if bare := [move for move in lasting if move.left and not move.replica.pod.controller_kind]:
+        code = pod_risks.POD_WITHOUT_OWNER
+        message = _describe_stops(report, bare, "deleted", "and has no owner to create it again")
+        yield _harm(code, message, pod_risks.EXPLANATIONS[code][1])
+
+
+def _unblock_advice(move: PodMove) -> str:
+    """Return what the user can do about a Pod that cannot be evicted."""
+    replica = move.replica
+    if replica.pod.do_not_disrupt:
+        return "Remove the do-not-disrupt annotation from the Pod."
+    if len(replica.budgets) > 1:
+        return "Change the PDBs' selectors so that only one matches the Pod."
+    if replica.exhausted_budget:
+        return "Repair the workload's Pods that are not Ready."
+    return (
+        "Change the PDB or the replicas to allow one eviction."
+        if replica.budgets
+        else UNBLOCK_ADVICE
+    )
+
+
+def _late_nodes(report: Report) -> Iterator[Harm]:
+    for name, trouble in late_troubles(report):
+        life = trouble.nodes[0][0]
+        message = f"In NodePool {name}, {trouble.title}, because {trouble.meaning.clause}."
+        yield _harm(trouble.code, f"{message} See --node {life.claim.name}.", trouble.advice)
+
+
+def _single_replicas(report: Report) -> Iterator[Harm]:
+    if outages := [o for o in report.comparison.expected.outages if o.replicas == 1 and o.end]:
+        yield _outage_harm(report, outages)
+
+
+def _warnings(report: Report) -> Iterator[Harm]:
+    for risk in report.risks:
+        meaning, advice = pod_risks.EXPLANATIONS[risk.code]
+        case = describe_risk(risk, report.zone_of(risk.claim.pool))
+        yield _harm(risk.code, f"{case} {meaning.sentence}", advice)
+    for each in (obstacle for pool in report.plan.pools for obstacle in pool.obstacles):
+        message = f"On NodeClaim {each.life.claim.name}, {each.meaning.clause}."
+        yield _harm(each.code, message, each.advice)
+    for row in report.findings:
+        first, _, rest = row.finding.message.partition(". ")
+        place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
+        yield Harm(row.finding.code, f"{place}: {causes.with_period(first)}", rest)
+
+
+def _harm(code: str, message: str, advice: str) -> Harm:
+    return Harm(code, message, f"What to do: {advice}")
+
+
+def _first(moves: Sequence[PodMove]) -> PodMove:
+    return min(moves, key=lambda move: move.left or move.drain.start)
+
+
+def _describe_stops(report: Report, moves: Sequence[PodMove], verb: str, why: str) -> str:
+    first, count = _first(moves), len({move.replica.pod.key for move in moves})
+    time = when(report, first.left, first.drain.life.claim.pool)
+    return f"Pod {first.replica.pod.key} is {verb} on {time}, {why}.{_more(count, 'Pod')}"
+
+
+def _outage_harm(report: Report, outages: Sequence[Outage]) -> Harm:
+    first, count = outages[0], len({outage.workload for outage in outages})
+    pods = {each.pod.key: each.pod for each in report.comparison.replicas[first.workload]}
+    is_single = first.replicas == 1
+    codes = (r.code for r in report.risks if r.code in _OUTAGE_CAUSES and r.pod.key in pods)
+    code = next(codes, SINGLE_REPLICA if is_single else pod_risks.ALL_REPLICAS_DOWN)
+    advice = pod_risks.EXPLANATIONS[code][1]
+    if code in {SINGLE_REPLICA, pod_risks.REPLICAS_ON_ONE_NODE}:
+        best = report.fleet.possible_protection(next(iter(pods.values())), is_single=is_single)
+        advice = f"{advice.removesuffix('.')}{drain_hint(report.fleet, best, is_single=is_single)}."
+    state = (
+        "only one replica, and is down"
+        if is_single
+        else f"{first.replicas} replicas, and all are down"
+    )
+    length = f" for about {roughly(first.end - first.start)}" if first.end else ""
+    time = when(report, first.start, first.pool)
+    return _harm(
+        code,
+        f"{first.workload.title} has {state}{length} on {time}.{_more(count, 'workload')}",
+        advice,
+    )
+
+
+def _more(count: int, noun: str) -> str:
+    return f" The same happens to {counted(count - 1, f'more {noun}')}." if count > 1 else ""
