@@ -158,6 +158,9 @@ class _Ends(NamedTuple):
 
     def of_life(self, claim: Claim, life: SimulatedNode, ungoverned: Cause | None) -> Outcome:
         """Return the outcome of a simulated node. ``ungoverned`` is why no policy applies, if none does."""
+        if ungoverned and life.drift_blocker and life.drift is None:
+            why = f"Karpenter does not replace the Drifted node, because {life.drift_blocker}."
+            ungoverned = replace(ungoverned, detail=why)
         wait, blocker = life.wait_cause or life.cause, ungoverned or life.skip_cause
         hazards = life.load.hazards_at(self.now)
         if not blocker and blocking_hazard(

@@ -66,7 +66,7 @@ def _ladders(
     for policy in filter(None, dict.fromkeys(state.governance.policy for state in behind)):
         yield from _policy_ladders(policy, now, by)
     for pool in (state.obs.pool for state in behind if state.obs.pool.freeze is not None):
-        description = f"end the pause with `noderotation pause {pool.name} --cancel`"
+        description = "end the pause with `noderotation pause POOL --cancel`"
         yield [Change("NodePool", pool.name, description, {"freeze": None})]
 
 

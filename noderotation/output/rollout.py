@@ -31,6 +31,7 @@ _MEANINGS: Final = {
 """The explanations that differ from those of a plan, in which a node's only deadline is its expiry."""
 _NAMING_PODS: Final = frozenset({*HAZARD_REASONS, Reason.DRAIN_CANNOT_END, causes.DRAIN_BLOCKED})
 """The causes whose details name the Pods, and make the general explanation unnecessary."""
+_PLURALS: Final = {"NodePool": "NodePools", "RotationPolicy": "RotationPolicies"}
 _POOL_WIDE: Final = frozenset(
     {
         causes.KARPENTER_ALONE,
@@ -72,20 +73,20 @@ class _Brevity(NamedTuple):
     names: int
     details: int
     advice: bool = False
-    waits: bool = True
-    """Whether to list the nodes that are blocked for now, but are still rotated before the deadline."""
+    in_time: bool = True
+    """Whether to explain the nodes that have a problem but meet the deadline, or only to name them."""
 
 
 _COMPLETE: Final = _Brevity(sys.maxsize, sys.maxsize, advice=True)
-_BRIEFEST: Final = _Brevity(3, 0, waits=False)
+_BRIEFEST: Final = _Brevity(3, 0, in_time=False)
 _EVER_BRIEFER: Final = (
     _COMPLETE,
     _Brevity(40, 2, advice=True),
-    _Brevity(40, 2, advice=True, waits=False),
-    _Brevity(40, 2, waits=False),
-    _Brevity(40, 1, waits=False),
-    _Brevity(12, 1, waits=False),
-    _Brevity(3, 1, waits=False),
+    _Brevity(40, 2, advice=True, in_time=False),
+    _Brevity(40, 2, in_time=False),
+    _Brevity(40, 1, in_time=False),
+    _Brevity(12, 1, in_time=False),
+    _Brevity(3, 1, in_time=False),
     _BRIEFEST,
 )
 
@@ -214,10 +215,14 @@ def _groups(estimate: RequestEstimate) -> list[_Group]:
 
 
 def _problems(answer: Answer, brevity: _Brevity) -> Iterator[str]:
-    estimate = answer.estimate
+    estimate, unexplained = answer.estimate, defaultdict[_State, list[str]](list)
     for group in _groups(estimate):
-        if brevity.waits or group.state is not _State.WAITS or estimate.by is None:
+        if brevity.in_time or group.state is _State.LATE or estimate.by is None:
             yield f"{group.describe(brevity)} {_advice(group, answer) * brevity.advice}".rstrip()
+        else:
+            unexplained[group.state] += (each.claim.name for each, _ in group.members)
+    for state, names in unexplained.items():
+        yield f"In time, but {state.lower()}: {format_name_list(names, 1)}."
     pools = defaultdict(list)
     for pool, obstacles in estimate.obstacles.items():
         for obstacle in obstacles if brevity.details else ():
@@ -229,7 +234,8 @@ def _problems(answer: Answer, brevity: _Brevity) -> Iterator[str]:
 def _advice(group: _Group, answer: Answer) -> str:
     """Return what the user can do for the nodes, and when they are gone otherwise."""
     outcomes, (first, cause) = [each for each, _ in group.members], group.members[0]
-    advice = causes.advice_for(cause, first.claim.pool)
+    is_one_pool = all(each.claim.pool == first.claim.pool for each in outcomes)
+    advice = causes.advice_for(cause, first.claim.pool if is_one_pool else "POOL")
     if group.code in QUEUE_CAUSES | _POOL_WIDE or not first.blocker:
         advice = ""
     elif len(outcomes) == 1:
@@ -257,11 +263,18 @@ def _change_lines(estimate: RequestEstimate, screen: Screen) -> list[str]:
     ]
 
 
-def _instructions(estimate: RequestEstimate) -> list[str]:
-    by_object = defaultdict(list)
+def _instructions(estimate: RequestEstimate) -> Iterator[str]:
+    """Yield one sentence for each set of objects that need the same changes."""
+    by_object, by_changes = defaultdict(list), defaultdict(list)
     for change in estimate.changes:
-        by_object[f'{change.kind} "{change.name}"'].append(change.description)
-    return [f"In {target}, {' and '.join(texts)}." for target, texts in by_object.items()]
+        by_object[change.kind, change.name].append(change.description)
+    for (kind, name), texts in by_object.items():
+        by_changes[kind, " and ".join(texts)].append(name)
+    for (kind, text), names in by_changes.items():
+        if len(names) == 1:
+            yield f'In {kind} "{names[0]}", {text.replace("POOL", names[0])}.'
+        else:
+            yield f"In {_PLURALS[kind]} {', '.join(names[:-1])} and {names[-1]}, {text}."
 
 
 def as_json(answer: Answer) -> dict[str, object]:
@@ -278,7 +291,7 @@ def as_json(answer: Answer) -> dict[str, object]:
         "by": estimate.by,
         "inTime": len(estimate.outcomes) - len(estimate.late),
         "late": [each.claim.name for each in estimate.late],
-        "changes": _instructions(estimate),
+        "changes": list(_instructions(estimate)),
         "lateWithChanges": sorted(estimate.still_late),
     }
     return {

@@ -108,6 +108,13 @@ def test_one_claim(server: StandIn, run: Run) -> None:
     )
 
 
+def test_a_claim_without_a_pool(server: StandIn, run: Run) -> None:
+    server.put(CLAIMS, claim("stray", of=""))
+    assert "belongs to no NodePool" in run("rotate", "--claim", "stray", "--by", "2d").stdout
+    assert run("rotate", "--claim", "stray", "--cancel").exit_code == 0
+    assert annotations_of(server, f"{CLAIMS}/stray") == {}
+
+
 def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-4")
     assert (done.exit_code, done.stderr) == (

@@ -30,4 +30,4 @@ def test_the_commands_of_the_guide(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     assert "Requested the rotation of 4 nodes" in rotate
     assert "Requested rotations: 4 nodes left" in status
     assert "Cancelled the requests for 4 nodes" in cancel
-    assert "api-x7k2p" in report or "ip-10-0-1-13" in report
+    assert "api-x7k2p" in report

@@ -168,6 +168,15 @@ def test_nodes_also_end_by_expiry_drift_and_deletion() -> None:
         "stuck": "DrainBlocked",
         "will-stick": "DrainBlocked",
     }
+    assert "Karpenter does not replace the Drifted node" in answer["nodes"][2]["message"]
+
+
+def test_pools_that_need_the_same_change_share_a_sentence() -> None:
+    web = pool("web", ours(freeze=at("100h")), disruption=NO_DRIFT)
+    answer = previewed("--by 12h", policy(), FROZEN, web, imaged("a"), imaged("b", of="web"))
+    assert answer["deadline"]["changes"] == [
+        "In NodePools api and web, end the pause with `noderotation pause POOL --cancel`."
+    ]
 
 
 def test_a_drain_that_ends_after_the_deadline_is_late() -> None:
