@@ -223,7 +223,8 @@ def judge(seed: int) -> str:
 def test_random_fleets_are_never_worse_off_and_many_improve(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    outcomes = Counter(map(judge, range(sized(4, soak=200))))
+    # In the fleets 19 and 29, the first proposal is worse than the existing policies.
+    outcomes = Counter(map(judge, sized([0, 1, 19, 29], soak=list(range(200)))))
     with capsys.disabled():
         sys.stdout.write(f"\nsuggest for {outcomes.total()} fleets: {dict(outcomes)}\n")
     assert outcomes["fewer expiries"] >= outcomes.total() / 4
