@@ -35,7 +35,7 @@ class DrainingNode(NamedTuple):
     duration: timedelta
     # A description of each Pod that blocks the drain now.
     blockers: Sequence[str]
-    # The PodDisruptionBudgets and annotations that protect those Pods.
+    # The PodDisruptionBudgets and annotations that protect those Pods, except the Pods of Jobs.
     guards: Sequence[str]
     is_stuck: bool
 
@@ -66,21 +66,25 @@ class DrainingNode(NamedTuple):
 
 def draining_nodes(fleet: Fleet, claims: Iterable[Claim], now: datetime) -> list[DrainingNode]:
     """Return those of the NodeClaims that are being drained, the longest drain first."""
-    nodes = []
-    for claim in (each for each in claims if each.deleting):
-        pods = pods_to_drain(fleet.pods_on(claim.node_name))
-        budgets = [pdb for name in {pod.namespace for pod in pods} for pdb in fleet.budgets(name)]
-        duration = elapsed(claim.deleting_since or now, now)
-        lasting = (pod for pod in pods if not pod.runs_to_completion)
-        is_endless = claim.termination_grace_period is None and bool(
-            describe_unevictable_pods(lasting, budgets, fleet.is_rolled)
-        )
-        guards = sorted({guard for pod in pods for guard in _guards(pod, budgets, now)})
-        blockers = describe_blocking_pods(pods, budgets, now)
-        nodes.append(
-            DrainingNode(claim, duration, blockers, guards, is_endless or duration > _LONG_DRAIN)
-        )
+    nodes = (_examine(fleet, claim, now) for claim in claims if claim.deleting)
     return sorted(nodes, key=lambda node: -node.duration)
+
+
+def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
+    pods = pods_to_drain(fleet.pods_on(claim.node_name))
+    budgets = [pdb for name in {pod.namespace for pod in pods} for pdb in fleet.budgets(name)]
+    lasting = [pod for pod in pods if not (pod.runs_to_completion or pod.deleting)]
+    guards = sorted({guard for pod in lasting for guard in _guards(pod, budgets, now)})
+    blockers = describe_blocking_pods(pods, budgets, now)
+    duration = elapsed(claim.deleting_since or now, now)
+    # A drain that waits only for protected Jobs or for a slow shutdown ends by itself.
+    is_stopping = any(isinstance(pod.ends_by, datetime) and pod.ends_by > now for pod in pods)
+    only_waits = not guards and (is_stopping or bool(blockers))
+    is_endless = claim.termination_grace_period is None and bool(
+        describe_unevictable_pods(lasting, budgets, fleet.is_rolled)
+    )
+    is_stuck = is_endless or (duration > _LONG_DRAIN and not only_waits)
+    return DrainingNode(claim, duration, blockers, guards, is_stuck)
 
 
 def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
@@ -95,8 +99,6 @@ def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
 
 
 def _guards(pod: Pod, budgets: Sequence[Budget], now: datetime) -> Iterator[str]:
-    if pod.deleting:
-        return
     if do_not_disrupt_blocker(pod, now):
         yield f"do-not-disrupt on Pod {pod.key}"
     matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]

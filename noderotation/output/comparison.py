@@ -120,10 +120,10 @@ def cost_sentence(comparison: Comparison) -> str:
             f"{counted(total.drained, 'node replacement')}{evictions} and {hours} extra node-hours"
         )
 
-    text = f"Cost: {costs(comparison.expected.total)}."
-    if comparison.expected is comparison.alone:
-        return text
-    return f"{text} Karpenter alone: {costs(comparison.alone.total)}."
+    expected, alone = costs(comparison.expected.total), costs(comparison.alone.total)
+    if comparison.expected.total == comparison.alone.total:
+        return f"Cost with Karpenter alone: {alone} (while old and new nodes overlap)."
+    return f"Cost: {expected}. Karpenter alone: {alone}."
 
 
 def _hours(time: timedelta) -> str:

@@ -83,8 +83,8 @@ def pod_harms(report: Report) -> Iterator[Harm]:
         claim, count = first.drain.life.claim, len({move.drain.life for move in stuck})
         yield _harm(
             Reason.DRAIN_CANNOT_END,
-            f"The drain of NodeClaim {claim.name} starts on"
-            f" {when(report, first.drain.start, claim.pool)} and never ends, because"
+            f"The drain of {claim.name} on"
+            f" {when(report, first.drain.start, claim.pool)} never ends, because"
             f" {first.replica.blocker} blocks Pod {first.replica.pod.key}.{_more(count, 'node')}",
             _unblock_advice(first),
         )
@@ -132,7 +132,9 @@ def _late_nodes(report: Report) -> Iterator[Harm]:
     for name, trouble in late_troubles(report):
         life = trouble.nodes[0][0]
         message = f"In NodePool {name}, {trouble.title}, because {trouble.meaning.clause}."
-        yield _harm(trouble.code, f"{message} See --node {life.claim.name}.", trouble.advice)
+        yield _harm(
+            trouble.code, f"{message} Add `--node {life.claim.name}` for details.", trouble.advice
+        )
 
 
 def _single_replicas(report: Report) -> Iterator[Harm]:

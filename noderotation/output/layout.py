@@ -185,6 +185,7 @@ class Items(NamedTuple):
     wanted: int = 1
     # Whether the first row gets its turn before all rows of other blocks.
     is_urgent: bool = False
+    required: int = 0
 
 
 Block: TypeAlias = str | Table | Items
@@ -229,7 +230,7 @@ def fit_to_screen(blocks: Sequence[Block], screen: Screen | None = None) -> list
         return screen.height(screen_lines(cut, screen)) <= SCREEN_HEIGHT
 
     lists = {n: block for n, block in enumerate(blocks) if not isinstance(block, str)}
-    shown = {n: block.required if isinstance(block, Table) else 0 for n, block in lists.items()}
+    shown = {n: block.required for n, block in lists.items()}
     turns = sorted(
         (_round(block, row), -block.wanted, n, row)
         for n, block in lists.items()

@@ -152,6 +152,13 @@ def test_nodes_that_are_stuck_draining_are_counted_and_named(policies: list[Obje
     assert [each["code"] for each in planned(*objects)["findings"]].count("DrainStuck") == 3
 
 
+def test_a_long_wait_for_a_job_is_named_without_advice_to_kill_the_job() -> None:
+    objects = pool(), node("a", "-3h", grace="8h", deleted="-3h"), job_pod("a")
+    status = screen("status", *objects)
+    assert ("forces the drain within 5h" in status, "remove" in status) == (True, False)
+    assert planned(*objects)["worstFinding"] is None
+
+
 def test_a_drain_that_has_just_begun_is_not_stuck() -> None:
     plan = planned(pool(), node("a", "-1m", deleted="-1m"), pod("web", "a"))
     assert (plan["worstFinding"], "being removed: a." in " ".join(plan["notes"])) == (None, True)

@@ -189,6 +189,7 @@ def test_a_pdb_that_a_running_drain_has_exhausted_is_expected_to_recover() -> No
     draining = node("z", "9h", marks=ours(state="draining"), deleted="-1m")
     pods = (pod("web", "a"), pod("web", "z"), exhausted("web"))
     plan = planned(policy(NIGHT), pool(marks=marks), draining, A, *pods)
+    assert [side["blockedDrains"] for side in plan["comparison"]["total"].values()] == [0, 0]
     assert starts(plan) == "z 1 23:59, a 2 02:00"
 
 

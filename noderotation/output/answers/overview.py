@@ -37,6 +37,8 @@ def alone_headline(report: Report, place: str = "") -> str:
     if not total.workloads_down:
         return f"{text} No workload loses all its replicas."
     down = counted(total.workloads_down, "workload")
+    if not total.several_replicas_down:
+        return f"{text} {down} with a single replica will go down."
     return f"{text} {down} will lose all replicas ({total.single_replicas_down:,} with a single replica)."
 
 
@@ -76,8 +78,11 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     yield Table("node", ("NODECLAIM", "NODE", "DRAINED", ""), drains, wanted=2)
     yield from _remarks(report, complete=complete)
     if side.drains:
-        yield hours_sentence(report.comparison)
-    yield parts.SUGGEST
+        yield Items("note", [hours_sentence(report.comparison)], wanted=4)
+    yield (
+        "No RotationPolicy applies. `noderotation suggest` writes one that moves drains into maintenance"
+        " windows. With a policy, `plan` shows the benefit and the cost."
+    )
 
 
 def _pool_table(report: Report) -> Table:
@@ -113,7 +118,7 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
     yield from _findings(report)
     yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
     yield measures_table(report.comparison, complete=complete)
-    yield Items("note", [hours_sentence(report.comparison)], wanted=2)
+    yield Items("note", [hours_sentence(report.comparison)], wanted=4)
     if pool is not None or complete:
         tonight = select(report, pool, None, None, next_window=True)
         yield Items("window", list(window_sentences(narrow(report, tonight), tonight)), wanted=3)
@@ -156,14 +161,9 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [text] if text else [], wanted=3, is_urgent=True)
     harms = harms_of(report)
     if worst := next(harms, None):
-        yield f"Worst finding ({worst.code}): {worst.message}"
+        yield Items("finding", [f"Worst finding ({worst.code}): {worst.message}"], required=1)
         yield Items("hint", [worst.advice] if worst.advice else [], wanted=2, is_urgent=True)
-        yield Items(
-            "finding",
-            [f"Also ({harm.code}): {harm.message}" for harm in harms],
-            wanted=0,
-            is_urgent=True,
-        )
+        yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
 
 
 def _remarks(report: Report, *, complete: bool) -> list[Block]:
