@@ -78,7 +78,7 @@ def planned_lines(status: PoolStatusReport, now: datetime) -> Iterator[str]:
     when = f"in {roughly(first.at - now)}" if first.at > now else "now"
     others = (
         f" Later closings are planned for {counted(len(later), 'other node')}, which"
-        " `noderotation plan` lists."
+        " `noderotation plan --all` lists."
     )
     yield (
         f"Node {first.node} (NodeClaim {first.claim}) will be closed to new Pods {when}, so that its"

@@ -257,7 +257,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
     if pool.missing:
         yield (
             f"Unless something changes, {counted(pool.missing, 'node')} will"
-            " expire before being rotated. Run `noderotation plan` to see why."
+            " expire before being rotated. Run `noderotation plan --all` to see why."
         )
 
 
