@@ -7,11 +7,11 @@ from datetime import datetime, tzinfo
 from typing import Final
 
 from forecast import check_report
+from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
 from forecast.model.draining import DrainingNode, draining_nodes
-from forecast.model.drift_outlook import DriftOutlook
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST

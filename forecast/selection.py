@@ -187,7 +187,11 @@ def narrow(report: Report, selection: Selection) -> Report:
         report,
         plan=plan,
         alone=alone,
-        drift=[each for each in report.drift if each.pool.name in pools],
+        drift=[
+            each._replace(lives=list(filter(keeps, each.lives)))
+            for each in report.drift
+            if each.pool.name in pools
+        ],
         comparison=report.comparison.narrowed(pools, keeps, workload),
         notes=[
             note

@@ -7,7 +7,7 @@ them here, because their drains use up the NodePool's disruption budgets too.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Final, Protocol
 
@@ -15,11 +15,12 @@ from forecast.model.attempts import TICK
 from forecast.model.event_queue import EventQueue
 from forecast.model.evictions import Evictions, Tenant
 from forecast.model.fleet import Fleet
+from forecast.model.new_capacity import NewCapacity
 from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
 from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode
 from forecast.nodepool_budgets import drift_budgets_of
 from hooks import names
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -28,6 +29,9 @@ from hooks.rotation.policy.governance import resolve_governance
 
 _BEFORE_ALL_NAMES: Final = " "
 """The rank with which Karpenter acts after the other events of a moment, but before any NodePool's sync."""
+_POLL_INTERVAL: Final = timedelta(seconds=10)
+_MAX_POSTPONED: Final = 20
+"""After this many nodes that wait for other replacements, the rest are assumed to wait too, to save time."""
 _NO_BUDGET: Final = "the NodePool's disruption budgets do not allow it"
 
 
@@ -52,9 +56,10 @@ class KarpenterDrift:
     def add_pool(self, pool: Pool, nodes: Iterable[SimulatedNode], lives: Lives) -> None:
         """Begin to replace those of the NodePool's existing ``nodes`` that are Drifted."""
         drifted = [node for node in nodes if node.claim.drifted and not node.claim.deleting]
-        for node in drifted:
-            node.drift_blocker = _NO_BUDGET
-        if drifted and not pool.drift_is_held:
+        if pool.drift_is_held:
+            for node in drifted:
+                node.drift_blocker = _NO_BUDGET
+        elif drifted:
             self._pools[pool.name] = _DriftingPool(self, pool, drifted, lives)
 
     def record_end(self, node: SimulatedNode) -> None:
@@ -81,16 +86,19 @@ class _DriftingPool:
         self._tenants = {c.name: list(self._evictions.tenants_of(c, policy.safety)) for c in claims}
         # Real nodes run DaemonSets, so if there is no Pod at all, the input leaves the Pods out.
         self._always_replaces = pool.static or not any(fleet.pods_on(c.node_name) for c in claims)
+        self._busy_until, self._standstill = now, ""
+        self._capacity = NewCapacity()
         self._looks: set[datetime] = set()
         # The NodeClaims that exist, those that are initialized, and those that use up the budget.
         self._claims, self._initialized, self._disrupted = set[str](), set[str](), set[str]()
+        newest = max(claim.created for claim in claims)
         for claim in claims:
-            self._add_existing(claim)
+            self._add_existing(claim, newest)
         self.waiting = dict.fromkeys(sorted(drifted, key=self._rank))
         """The Drifted nodes that Karpenter may still replace, in the order in which it tries them."""
-        self._look_at(now)
+        self._events.schedule_at(now, self._look, _BEFORE_ALL_NAMES)
 
-    def _add_existing(self, claim: Claim) -> None:
+    def _add_existing(self, claim: Claim, newest: datetime) -> None:
         if any(each[:2] == ("InstanceTerminating", "True") for each in claim.conditions):
             return
         now, node = self._events.now, self._fleet.node(claim.node_name)
@@ -105,7 +113,8 @@ class _DriftingPool:
             self._disrupted.add(claim.name)
         if is_leaving:
             start = claim.deleting_since or now + self._provisioning
-            self._drain(SimulatedNode(claim, claim.name, None), start, start)
+            replaced = bool(claim.disruption or claim.surge_claim) or newest >= start
+            self._drain(SimulatedNode(claim, claim.name, None, replaced=replaced), start)
 
     def _rank(self, node: SimulatedNode) -> tuple[bool, datetime, str]:
         since = node.claim.drifted_at
@@ -127,7 +136,8 @@ class _DriftingPool:
         return min(filter(None, (each.moves_from for each in self._tenants_of(node))), default=None)
 
     def _look_at(self, moment: datetime) -> None:
-        if moment < NEVER and moment not in self._looks:
+        moment = add_clamped(moment, (ALWAYS - moment) % _POLL_INTERVAL)
+        if self.waiting and moment < NEVER and moment not in self._looks:
             self._looks.add(moment)
             self._events.schedule_at(moment, self._look, _BEFORE_ALL_NAMES)
 
@@ -136,21 +146,44 @@ class _DriftingPool:
         now = self._events.now
         self._looks.discard(now)
         allowed, until = self._budgets.allowance(len(self._initialized), now)
+        self._explain_standstill(allowed)
+        postponed = 0
         for node in tuple(self.waiting):
             free_at, why = self._blocker(node)
-            if free_at > now:
-                node.drift_blocker = why
-                self._look_at(free_at)
-            elif allowed > len(self._disrupted):
-                self._replace(node)
-            else:
-                node.drift_blocker = self._why_used_up() if allowed else _NO_BUDGET
+            if free_at <= now and allowed <= len(self._disrupted):
+                node.drift_blocker = self._standstill
                 self._look_at(until)
                 break
+            if free_at <= now:
+                free_at = self._postponed_until(node)
+                postponed += free_at > now
+            if free_at <= now:
+                self._replace(node)
+                continue
+            node.drift_blocker = why
+            self._look_at(free_at)
+            if postponed >= _MAX_POSTPONED:
+                break
 
-    def _why_used_up(self) -> str:
-        users = format_name_list(sorted(self._disrupted), 2)
-        return f"nodes that are draining or not Ready use up the disruption budget ({users})"
+    def _postponed_until(self, node: SimulatedNode) -> datetime:
+        """Return until when other replacements use up the node's PDBs, or have new nodes starting."""
+        now, tenants = self._events.now, self._tenants_of(node)
+        ranks = () if self._pool.static else (each.rank for each in tenants if each.moves_at(now))
+        waits = [self._capacity.postpones_until(ranks, now)]
+        if node.claim.termination_grace_period is None:
+            waits += (self._evictions.opens_at(each.pdb, now) for each in tenants if each.pdb)
+        return max(waits)
+
+    def _explain_standstill(self, allowed: int) -> None:
+        """Record on the waiting nodes if the budgets allow nothing, even when the drains so far end."""
+        why = "" if allowed else _NO_BUDGET
+        if 0 < allowed <= len(self._disrupted) and self._busy_until <= self._events.now:
+            users = format_name_list(sorted(self._disrupted), 2)
+            why = f"nodes that are stuck in a drain or not Ready ({users}) use up the disruption budget"
+        if why != self._standstill:
+            self._standstill = why
+            for node in self.waiting:
+                node.drift_blocker = why
 
     def _blocker(self, node: SimulatedNode) -> tuple[datetime, str]:
         """Return until when Karpenter skips the node, whatever the budgets allow, and why."""
@@ -166,11 +199,8 @@ class _DriftingPool:
         tenants = self._tenants_of(node) if claim.termination_grace_period is None else []
         last = max(tenants, key=lambda each: each.until, default=None)
         if last is not None and last.until > now:
-            return last.until, (
-                f"Pod {last.blocker} cannot be evicted, and the node has no terminationGracePeriod"
-            )
-        opens = max((self._evictions.opens_at(e.pdb, now) for e in tenants if e.pdb), default=now)
-        return opens, "other drains use up a PodDisruptionBudget"
+            return last.until, f"it cannot evict Pod {last.blocker}"
+        return now, ""
 
     def _why_no_new_node(self) -> str:
         pool = self._pool
@@ -191,35 +221,38 @@ class _DriftingPool:
             self._events.schedule_at(now + TICK, partial(self._remove, name))
             self._lives.replace_node(node, None)
             return
-        # If every Pod is blocked, Karpenter asks for a new node only when a Pod can leave.
-        ready_at = now + self._provisioning
-        deleted = min(ready_at, node.deadline or NEVER) if moves_from <= now else now
-        end = self._drain(node, deleted, ready_at)
-        has_capacity = moves_from <= now and deleted == ready_at
+        ready_at, is_movable = now + self._provisioning, moves_from <= now
+        deleted = max(min(ready_at, node.deadline or NEVER), now) if is_movable else now
+        end, created = self._drain(node, deleted)
+        has_capacity = is_movable and deleted == ready_at
         node.drift = DriftReplacement(now, deleted, end if end < NEVER else None, has_capacity)
-        created = max(min(moves_from, end), now)
-        self._add_new(node.successor_name, created)
         self._lives.replace_node(node, created if created < NEVER else None)
 
     def record_end(self, node: SimulatedNode) -> None:
         """Let the drain of a node that expires or is rotated use up the budget."""
-        now, name, rotation = self._events.now, node.claim.name, node.rotation
+        now, name = self._events.now, node.claim.name
         self.waiting.pop(node, None)
         deleted = max(node.deleted_at or now, now)
         if name in self._initialized:
             self._events.schedule_at(deleted, partial(self._disrupted.add, name))
-        end = self._drain(node, deleted, max(now + self._provisioning, deleted))
-        moves_from = now if rotation else self._moves_from(node)
-        if moves_from is not None and not node.replaced:
-            self._add_new(node.successor_name, max(min(moves_from, end), now))
+        self._drain(node, deleted)
 
-    def _drain(self, node: SimulatedNode, start: datetime, capacity_at: datetime) -> datetime:
-        """Schedule the end of the node's drain, and return its time."""
-        claim = node.claim
+    def _drain(self, node: SimulatedNode, start: datetime) -> tuple[datetime, datetime]:
+        """Simulate a drain. Return when it ends and when the new node is created, which may be NEVER."""
+        claim, tenants, now = node.claim, self._tenants_of(node), self._events.now
+        capacity_at = start if node.replaced else now + self._provisioning
         usual = max(self._drain_time(claim.termination_grace_period), TICK)
-        end = self._evictions.drain(claim, self._tenants_of(node), start, capacity_at, usual)
+        end, departures = self._evictions.drain(claim, tenants, start, capacity_at, usual)
         self._events.schedule_at(end, partial(self._remove, claim.name))
-        return end
+        self._busy_until = max(self._busy_until, end if end < NEVER else now)
+        movers = [(e, at) for e, at in zip(tenants, departures, strict=True) if e.moves_from]
+        self._capacity.add(((e.rank, at) for e, at in movers if e.moves_at(now)), capacity_at)
+        # If every Pod is blocked, Karpenter asks for a new node only when the first one leaves.
+        needed = min((self._moves_from(node) or NEVER, *(at for _, at in movers)))
+        created = now if node.rotation else max(needed, now)
+        if created < NEVER and not node.replaced:
+            self._add_new(node.successor_name, created)
+        return end, created
 
     def _add_new(self, name: str, created: datetime) -> None:
         self._claims.add(name)

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end, protection_period
+from forecast.model.new_capacity import PodRank, rank_of
 from hooks.rotation.checks.budgets import is_operator_managed, is_replaced_by_rollout, is_role_pdb
 from hooks.rotation.checks.drain_blockers import (
     describe_blocking_pods,
@@ -48,6 +49,12 @@ class Tenant(NamedTuple):
     moves_from: datetime | None
     # The Pod's PDB, if that allows evictions.
     pdb: Budget | None
+    rank: PodRank
+    grace: timedelta
+
+    def moves_at(self, at: datetime) -> bool:
+        """Return whether Karpenter provisions capacity for the Pod if it disrupts the node at that time."""
+        return (self.moves_from or NEVER) <= at < self.finishes
 
 
 class Evictions:
@@ -92,6 +99,8 @@ class Evictions:
                 finishes,
                 moves_from if reschedulable_pods((pod,)) else None,
                 pdbs[0] if pdbs and pdbs[0].allowed > 0 and not refusals else None,
+                rank_of(pod),
+                pod.grace,
             )
 
     def _settled(self, pdb: Budget) -> Budget:
@@ -133,26 +142,27 @@ class Evictions:
         start: datetime,
         capacity_at: datetime,
         usual: timedelta,
-    ) -> datetime:
-        """Record the evictions of a drain, and return when it ends, which may be NEVER.
+    ) -> tuple[datetime, list[datetime]]:
+        """Record a drain, and return when it ends and when each Pod leaves. These times may be NEVER.
 
         ``usual`` is how long the drain takes if neither a blocked Pod nor another drain delays it.
         """
         grace = duration_or_none(claim.termination_grace_period)
-        limit, end = (
-            NEVER if grace is None else add_clamped(start, grace),
-            add_clamped(start, usual),
-        )
+        limit = NEVER if grace is None else add_clamped(start, grace)
+        ends = (min(add_clamped(self._evictable_at(e, start), usual), e.finishes) for e in tenants)
+        end, departures = max((add_clamped(start, usual), *ends)), []
         for each in tenants:
-            evictable = max(each.until if each.blocker and each.blocks_drain else start, start)
-            if each.pdb is not None:
-                evictable = self.opens_at(each.pdb, evictable)
-            end = max(end, min(add_clamped(evictable, usual), each.finishes))
-        for pdb in (each.pdb for each in tenants if each.pdb and each.until <= start):
-            left = min(self.opens_at(pdb, start), limit)
-            back = add_clamped(max(left, capacity_at), min(POD_START, usual))
-            insort(self._gaps[pdb.namespace, pdb.name], (back, left))
-        return min(end, limit)
+            forced = NEVER if grace is None else max(add_clamped(limit, -each.grace), start)
+            departures.append(left := min(self._evictable_at(each, start), forced))
+            # The snapshot's PDBs already reflect the evictions of the past.
+            if each.pdb is not None and self._now <= left < NEVER:
+                back = add_clamped(max(left, capacity_at), min(POD_START, usual))
+                insort(self._gaps[each.pdb.namespace, each.pdb.name], (back, left))
+        return min(end, limit), departures
+
+    def _evictable_at(self, tenant: Tenant, start: datetime) -> datetime:
+        free = max(tenant.until, start) if tenant.blocker and tenant.blocks_drain else start
+        return free if tenant.pdb is None else self.opens_at(tenant.pdb, free)
 
 
 def _protection_end(pod: Pod, now: datetime) -> datetime:

@@ -94,12 +94,12 @@ def find_obstacles(
     rules = policy or DEFAULT_POLICY
     for node in nodes:
         pods = [pod.key for pod in fleet.pods_on(node.claim.node_name)]
-        if node.skip_cause is not None:
+        if node.skip_cause is not None and not node.drift:
             yield _skip_obstacle(node, node.skip_cause, pods)
         # A protection that ends before the node is due delays nothing, but a Job can run late.
         hazards = [
             each.hazard
-            for each in (() if node.skip_cause else node.load.hazards)
+            for each in (() if node.skip_cause or node.drift else node.load.hazards)
             if each.until is None or each.is_estimate or (node.due or until) < each.until
             if each.hazard.reason is not Reason.JOB_RUNNING
         ]

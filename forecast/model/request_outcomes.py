@@ -206,7 +206,7 @@ class _Ends(NamedTuple):
         evictions = Evictions(self.fleet, self.now, self.assumed.job_time)
         tenants = list(evictions.tenants_of(claim, self.policy.safety))
         usual = self.assumed.drain_time(self.policy, claim.termination_grace_period)
-        end = evictions.drain(claim, tenants, start, start, usual)
+        end, _ = evictions.drain(claim, tenants, start, start, usual)
         pods = [
             f"Pod {t.blocker}" for t in tenants if t.blocker and t.blocks_drain and t.until > start
         ]

@@ -210,7 +210,7 @@ class SimulatedNode:
     drift: DriftReplacement | None = None
     """Set if Karpenter replaces the node for drift. The node is then not rotated, and does not expire."""
     drift_blocker: str = ""
-    """Why Karpenter does not replace the node, although it is Drifted, as a clause after "because"."""
+    """Why Karpenter skips the Drifted node, as a clause. Empty if the node only waits for its turn."""
 
     @property
     def rotation(self) -> Attempt | None:

@@ -14,7 +14,9 @@ from datetime import datetime
 
 import click
 
+from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.inputs import Note
+from forecast.model.alone import build_alone
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
@@ -103,23 +105,24 @@ def _render_status(
         fleet, notes = loaded.fleet, loaded.inputs.notes
         shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
         pools = _statuses(fleet, shown, now, assumed)
+        drift = _drift_outlooks(fleet, shown, now, assumed)
     else:
         now = source.start()
-        pools, notes = _read_one_status(source, pool_name, now, assumed)
+        pools, drift, notes = _read_one_status(source, pool_name, now, assumed)
     if output == "json":
-        return to_json(status_json(pools, now, notes), indent=None if watching else 2)
-    text = status_text(pools, now, notes)
+        return to_json(status_json(pools, drift, now, notes), indent=None if watching else 2)
+    text = status_text(pools, drift, now, notes)
     return f"{format_timestamp(now)}\n{text}\n" if watching else text
 
 
 def _read_one_status(
     source: Source, name: str, now: datetime, assumed: Assumptions
-) -> tuple[list[PoolStatusReport], tuple[Note, ...]]:
-    """Return the status of one NodePool and the notes, and read only what that status depends on."""
+) -> tuple[list[PoolStatusReport], list[DriftOutlook], tuple[Note, ...]]:
+    """Return the status of one NodePool, its drift and the notes, and read only what they depend on."""
     notes: list[str] = []
     with open_listing(source, notes) as listing:
         reader = OnDemandReader(listing)
-        _find_pool(reader.snapshot.fleet, name)
+        pool = _find_pool(reader.snapshot.fleet, name)
 
         def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
             return reader.answer(
@@ -131,7 +134,21 @@ def _read_one_status(
         if pools[0].left:
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
-    return pools, (*map(Note, notes), *reader.snapshot.inputs.notes)
+        drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
+    return pools, drift, (*map(Note, notes), *reader.snapshot.inputs.notes)
+
+
+def _drift_outlooks(
+    fleet: Fleet, shown: Sequence[Pool], now: datetime, assumed: Assumptions
+) -> list[DriftOutlook]:
+    """Return what Karpenter does with the Drifted nodes of each NodePool, unless a rotation comes first."""
+    outlooks = []
+    for pool in shown:
+        obs, own = fleet.observation(pool, now), replace(fleet, node_pools={pool.name: pool})
+        is_drifting = not pool.drift_is_held and any(claim.drifted for claim in obs.claims)
+        lives = build_alone(own, now, assumed).lives if is_drifting else ()
+        outlooks.append(drift_outlook_of(obs, fleet.disruptions.get(pool.name), lives))
+    return outlooks
 
 
 def _find_pool(fleet: Fleet, name: str) -> Pool:

@@ -13,7 +13,7 @@ from forecast.wording import counted, roughly
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.policy.windows import day_names, format_clock
 from noderotation.output.layout import Table, table_lines
-from noderotation.output.members import node_fields
+from noderotation.output.members import drift_fields, node_fields
 
 MEASURES: Final = (
     ("expired", "expired", "Nodes that expire"),
@@ -185,7 +185,9 @@ def comparison_fields(report: Report) -> dict[str, object]:
                     "inWorkingHours": drain.life in alone.in_working_hours,
                 }
                 for drain in alone.drains
+                if drain.life.missed
             ],
+            **drift_fields(report.alone.lives),
             "outages": _outage_fields(alone.outages),
         },
         "outages": _outage_fields(report.comparison.expected.outages),

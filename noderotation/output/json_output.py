@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from forecast.check_report import Row
+from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
@@ -19,7 +20,7 @@ from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, words
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
-from noderotation.output.members import finding_fields, node_fields
+from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
 from noderotation.output.rollout import progress_json
 
@@ -59,6 +60,7 @@ def plan_json(report: Report) -> JsonObject:
         },
         "rotations": rotations,
         "missed": missed,
+        **drift_fields(life for each in report.drift for life in each.lives),
         "staying": [
             _life_fields(life) | _reason_fields(life) | {"expiresLater": _later_fields(life)}
             for life in plan.lives
@@ -155,7 +157,10 @@ def _findings(report: Report) -> Iterator[JsonObject]:
 
 
 def status_json(
-    pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[Note]
+    pools: Sequence[PoolStatusReport],
+    drift: Sequence[DriftOutlook],
+    now: datetime,
+    notes: Sequence[Note],
 ) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
     return {
@@ -181,8 +186,12 @@ def status_json(
                 **_safety_fields(status),
                 **_ahead_fields(status),
                 **closing.status_fields(status),
+                "driftedNodes": outlook.drifted,
+                "driftFindings": [
+                    {"code": f.code, "message": f.message} for f in outlook.findings()
+                ],
             }
-            for status in pools
+            for status, outlook in zip(pools, drift, strict=True)
         ],
         "notes": list(map(str, notes)),
     }

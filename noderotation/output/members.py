@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from forecast.check_report import Row
@@ -29,3 +30,20 @@ def node_fields(life: SimulatedNode) -> dict[str, object]:
         "node": life.node_name or None,
         "generation": life.generation,
     }
+
+
+def drift_fields(lives: Iterable[SimulatedNode]) -> dict[str, object]:
+    """Return the member ``drifted``, which says what Karpenter does with each Drifted node, if any is."""
+    nodes = [
+        {
+            "nodePool": life.claim.pool,
+            **node_fields(life),
+            "start": life.drift and life.drift.start,
+            "drainStart": life.drift and life.drift.deleted,
+            "end": life.drift and life.drift.end,
+            "skippedBecause": life.drift_blocker or None,
+        }
+        for life in lives
+        if life.claim.drifted
+    ]
+    return {"drifted": nodes} if nodes else {}

@@ -10,6 +10,8 @@ from datetime import UTC, datetime, timedelta
 from itertools import groupby, islice
 from typing import TYPE_CHECKING, Final
 
+from forecast import drift_outlook
+from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.causes import with_period
@@ -17,6 +19,7 @@ from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
+from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import explain_halt
@@ -178,7 +181,12 @@ def _problem_lines(pool: PoolPlan) -> Iterator[str]:
         yield from (f"  {remedy}" for remedy in trouble.tried)
 
 
-def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequence[Note]) -> str:
+def status_text(
+    pools: Sequence[PoolStatusReport],
+    drift: Sequence[DriftOutlook],
+    now: datetime,
+    notes: Sequence[Note],
+) -> str:
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
@@ -199,7 +207,7 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
         for status in pools
     ]
     lines = table_lines(header, rows) or ["There are no NodePools."]
-    lines = [*_halt_lines(pools), *progress_lines(pools), *lines]
+    lines = [*_halt_lines(pools), *progress_lines(pools), *_drift_lines(drift), *lines]
     for status in pools:
         details = list(_details(status, now, is_only_pool=len(pools) == 1))
         if details:
@@ -208,6 +216,22 @@ def status_text(pools: Sequence[PoolStatusReport], now: datetime, notes: Sequenc
     lines += ["", *_STATUS_LEGEND] if pools else []
     lines += [line for note in notes for line in _wrap_text(f"note: {note}", "")]
     return "\n".join(fit_lines(lines, terminal_width()))
+
+
+def _drift_lines(drift: Sequence[DriftOutlook]) -> list[str]:
+    """Return the findings about one NodePool's drift, or a summary for several NodePools."""
+    found = [(each.pool.name, finding) for each in drift for finding in each.findings()]
+    if len(drift) == 1 and found:
+        texts = [finding.message for _, finding in found]
+    else:
+        texts = [drift_outlook.headline(drift), drift_outlook.advice(drift)]
+        texts += (
+            f"NodePool {pool}: {finding.message}"
+            for pool, finding in found
+            if finding.code is ObjectCode.DISRUPTION_BUDGET_INVALID
+        )
+    lines = [line for text in texts if text for line in _wrap_text(text, "")]
+    return [*lines, ""] if lines else []
 
 
 def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:

@@ -13,7 +13,7 @@ from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from forecast.model import drift_outlook
+from forecast import drift_outlook
 from forecast.model.causes import with_period
 from forecast.model.plan import Plan
 from forecast.model.pool_status import pool_status_of

@@ -99,7 +99,7 @@ class Timeline:
 
         The shapes are in drawing order, so later shapes cover earlier ones.
         """
-        deadline, rotation = life.deadline or self._until, life.rotation
+        deadline, rotation = life.deadline or self._until, life.rotation or life.drift
         yield self._span("spare", life.claim.created, deadline)
         yield self._span("life", life.claim.created, life.due or life.turn or deadline)
         if life.due is not None:

@@ -23,6 +23,7 @@ _WORDS: Final = {
 }
 _MONTHS: Final = {name.lower(): number for number, name in enumerate(calendar.month_abbr) if name}
 _DAYS: Final = {"sun": 0, "mon": 1, "tue": 2, "wed": 3, "thu": 4, "fri": 5, "sat": 6}
+_ANY: Final = frozenset({"*", "?", "*/1", "?/1"})
 _FIELDS: Final = 5
 _A_MINUTE: Final = timedelta(minutes=1)
 _HORIZON: Final = timedelta(days=5 * 366)
@@ -74,7 +75,7 @@ def cron_from(text: str) -> Cron:
         days=_values(days, 1, 31, {}),
         months=_values(months, 1, 12, _MONTHS),
         weekdays=_values(weekdays, 0, 6, _DAYS),
-        either_day=not days.startswith(("*", "?")) and not weekdays.startswith(("*", "?")),
+        either_day=_ANY.isdisjoint(f"{days},{weekdays}".split(",")),
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -16,6 +16,13 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.programs import OLDEST_KARPENTER
 from tests.e2e.stage import HookServer, RealStage, is_long_run
+from tests.scenarios.drifted_fleets import (
+    MINUTE,
+    assert_agreement,
+    build_fleet,
+    compare,
+    draw_fleet,
+)
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import NAMESPACE, Shape
 from tests.scenarios.policies import stamp
@@ -68,6 +75,13 @@ def test_check_knows_every_field_of_a_nodepool(plane: ControlPlane) -> None:
         for part in filter(None, path.split(".")):
             schema = schema["properties"][part]
         assert set(schema["properties"]) - known == set(), path
+
+
+@pytest.mark.skipif(not is_long_run(), reason="runs in make e2e-long")
+def test_drift_follows_the_forecast(stage: RealStage, say: Callable[[str], None]) -> None:
+    """The fleet has two NodePools, a scheduled pause, a budget with reasons, and a protected Pod."""
+    build_fleet(stage, draw_fleet(60))
+    assert_agreement(compare(stage, 5.5 * MINUTE), say)
 
 
 @long

@@ -58,6 +58,8 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "skipped": [],
         "brokenWorkloads": [],
         "driftLoop": None,
+        "driftedNodes": 0,
+        "driftFindings": [],
     }
 
 

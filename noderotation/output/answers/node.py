@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from forecast import drift_outlook
 from forecast.model import causes
 from forecast.model.draining import describe_drains
 from forecast.model.obstacles import DRAIN_FORCED
@@ -34,7 +35,11 @@ def one_node(
         is_next = window and life.rotation and life.rotation.start < window.end
         yield f"The node is {'' if is_next else 'not '}rotated in the next maintenance window."
     cause = life.cause or life.later_cause or life.skip_cause
-    if cause is not None:
+    if life.drift_blocker:
+        yield f"The node is Drifted, but Karpenter skips it, because {life.drift_blocker}."
+    if life.claim.drifted and (offer := drift_outlook.advice(report.drift)):
+        yield offer
+    if cause is not None and not life.drift:
         yield from _explanation(report, life, cause)
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
@@ -49,7 +54,7 @@ def one_node(
         h.message for h in pod_harms(report) if h.code in {Reason.DRAIN_CANNOT_END, DRAIN_FORCED}
     )
     if life.rotation is not None and not life.generation:
-        yield from _alone(report, life)
+        yield from _alone(report)
     yield from parts.remarks(report, complete=complete)
 
 
@@ -75,11 +80,9 @@ def _headline(report: Report, life: SimulatedNode) -> str:
         return f"{name} {verb} {start}." + (
             f" Its deadline is {deadline}." if life.deadline else ""
         )
-    if life.missed:
-        is_by_day = report.comparison.hours.include(
-            max(life.turn or report.plan.now, report.plan.now)
-        )
-        return f"{name} expires on {deadline}{', in working hours' if is_by_day else ''}."
+    if life.deleted_at is not None:
+        is_by_day = report.comparison.hours.include(max(life.deleted_at, report.plan.now))
+        return f"{name} {_end(report, life)}{', in working hours' if is_by_day else ''}."
     if life.deadline is None:
         return f"{name} never expires, and is not rotated {parts.period(report)}."
     if life.later_cause is not None or report.policy_of(pool) is None:
@@ -88,6 +91,11 @@ def _headline(report: Report, life: SimulatedNode) -> str:
         f"{name} is not rotated {parts.period(report)}. Its deadline is {deadline}. Use a longer"
         " --for to see that far."
     )
+
+
+def _end(report: Report, life: SimulatedNode) -> str:
+    verb = "is Drifted, so Karpenter drains it" if life.drift else "expires"
+    return f"{verb} on {parts.when(report, life.deleted_at, life.claim.pool)}"
 
 
 def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[Block]:
@@ -137,13 +145,12 @@ def _windows_of(report: Report, life: SimulatedNode) -> Iterator[str]:
         )
 
 
-def _alone(report: Report, life: SimulatedNode) -> Iterator[str]:
+def _alone(report: Report) -> Iterator[str]:
     side = report.comparison.alone
     if side.drains:
         hours = "in" if side.in_working_hours else "outside"
-        deadline = parts.when(report, life.deadline, life.claim.pool)
+        end = _end(report, side.drains[0].life)
         down = f" {parts.outage_sentence(side.outages)}" if report.comparison.replicas else ""
         yield (
-            f"With Karpenter alone, the node expires on {deadline}, and its Pods stop {hours}"
-            f" working hours.{down}"
+            f"With Karpenter alone, the node {end}, and its Pods stop {hours} working hours.{down}"
         )

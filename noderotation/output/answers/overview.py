@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from forecast.model import drift_outlook
+from forecast import drift_outlook
 from forecast.model.comparison import downtime_of
 from forecast.report import Report
 from forecast.selection import narrow, select

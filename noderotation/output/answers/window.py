@@ -31,6 +31,8 @@ def next_window(
     until = parts.when(report, selection.until, selection.pool or "")
     expiries = f"{counted(expiring, 'node') if expiring else 'No node'} will expire"
     yield f"{first} {expiries} by {until}."
+    if drifted := sum(bool(life.drift) for life in lives):
+        yield f"By then, Karpenter also replaces {counted(drifted, 'Drifted node')} on its own."
     yield Items("window", others, wanted=5, is_urgent=True)
     if selection.windows and not by_pool:
         yield from _next_rotation(whole, selection)

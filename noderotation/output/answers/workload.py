@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
+from forecast import drift_outlook
 from forecast.model.comparison import Side, downtime_of
 from forecast.model.draining import describe_drains
 from forecast.model.evictions import POD_START
@@ -50,7 +51,7 @@ def one_workload(
         stops = [move.left for move in comparison.alone.moves[workload] if move.left]
         if report.has_policy and stops:
             yield (
-                "If no rotation comes first, Karpenter expires the node and stops a Pod that is still"
+                "If no rotation comes first, Karpenter drains the node and stops a Pod that is still"
                 f" running on {parts.when(report, min(stops))}."
             )
     else:
@@ -61,6 +62,7 @@ def one_workload(
             outcome = "result is the same." if alone == fate else f"{workload.kind} {alone}"
             yield f"With Karpenter alone, the {outcome}"
         yield _protection(replicas)
+    yield from _drift_sentences(report)
     if selection.windows is not None:
         yield Items("window", list(window_sentences(report, selection)))
     protection = comparison.protections[workload]
@@ -81,6 +83,22 @@ def one_workload(
         yield hours_sentence(comparison)
     if not report.has_policy:
         yield parts.SUGGEST
+
+
+def _drift_sentences(report: Report) -> Iterator[str]:
+    lives = [life for each in report.drift for life in each.lives]
+    if drains := [life.drift.deleted for life in lives if life.drift]:
+        yield (
+            f"The workload runs on {counted(len(drains), 'Drifted node')} that Karpenter drains without"
+            f" waiting for a maintenance window, from {parts.when(report, min(drains))}."
+        )
+    elif lives and lives[0].drift_blocker:
+        yield (
+            f"The workload runs on {counted(len(lives), 'Drifted node')}. Karpenter skips NodeClaim"
+            f" {lives[0].claim.name}, because {lives[0].drift_blocker}."
+        )
+    if lives and (offer := drift_outlook.advice(report.drift)):
+        yield offer
 
 
 def _without_moves(report: Report, workload: Workload, replicas: Sequence[Replica]) -> str:

@@ -51,6 +51,8 @@ def allowances(
 
 def allowed(pool: Obj, nodes: int, reason: str, now: datetime) -> int:
     """Return how many of a pool's nodes may be disrupted at once: its strictest budget says."""
+    if _has_invalid_schedule(pool):
+        return 0
     return min(
         (
             _allowed_by(budget, nodes, now)
@@ -64,7 +66,7 @@ def allowed(pool: Obj, nodes: int, reason: str, now: datetime) -> int:
 def next_change(pool: Obj, now: datetime) -> datetime | None:
     """Return when the next of a pool's budgets begins or ends."""
     moments: list[datetime] = []
-    for budget in _budgets(pool):
+    for budget in () if _has_invalid_schedule(pool) else _budgets(pool):
         span = _duration(budget)
         if budget.get("schedule") is None or span is None:
             continue
@@ -83,6 +85,15 @@ def _budgets(pool: Obj) -> list[Obj]:
     return budgets
 
 
+def _has_invalid_schedule(pool: Obj) -> bool:
+    try:
+        for budget in _budgets(pool):
+            cron_from(budget.get("schedule") or "@daily")
+    except ValueError:
+        return True
+    return False
+
+
 def _allowed_by(budget: Obj, nodes: int, now: datetime) -> int:
     if not _is_active(budget, now):
         return UNBOUNDED
@@ -98,7 +109,8 @@ def _is_active(budget: Obj, now: datetime) -> bool:
     if budget.get("schedule") is None and span is None:
         return True
     hit = cron_from(budget.get("schedule") or "").next_after(now - (span or timedelta()))
-    return hit is not None and hit <= now
+    # The cron library returns the zero time for a schedule that never hits, which is in the past.
+    return hit is None or hit <= now
 
 
 def _duration(budget: Obj) -> timedelta | None:

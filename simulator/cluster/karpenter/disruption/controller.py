@@ -28,6 +28,7 @@ from simulator.cluster.karpenter.provisioning.claimplan import static_plan
 from simulator.cluster.karpenter.provisioning.plans import Plans
 from simulator.cluster.karpenter.reconciler import Reconciler, next_tick
 from simulator.cluster.karpenter.times import NEVER
+from simulator.cluster.karpenter.view import provider_id_of_claim
 from simulator.cluster.objects import is_terminating, labels_of
 from simulator.cluster.store.kinds import (
     NODECLAIMS,
@@ -158,13 +159,7 @@ class Disruption(Reconciler):
 
     def _drifted(self, now: datetime) -> Command | None:
         left = self._left(names.DRIFTED, now)
-        drifted = [
-            one
-            for one in self._found(now, forceful=True)
-            if is_true(one.claim, names.DRIFTED) and not one.is_of_static_pool
-        ]
-        drifted.sort(key=lambda one: (bool(one.moving), changed_at(one.claim, names.DRIFTED)))
-        for one in drifted:
+        for one in self._in_drift_order(now, static=False):
             if left[one.pool_name] <= 0:
                 continue
             prospect = self._consolidation.prospect([one], now, consolidating=False)
@@ -175,15 +170,18 @@ class Disruption(Reconciler):
 
     def _drifted_static(self, now: datetime) -> Command | None:
         left = self._left(names.DRIFTED, now)
-        for one in self._found(now, forceful=True):
-            if not one.is_of_static_pool or not is_true(one.claim, names.DRIFTED):
-                continue
+        for one in self._in_drift_order(now, static=True):
             claims = [
                 claim
                 for claim in self.context.view().claims
                 if labels_of(claim).get(names.POOL) == one.pool_name
             ]
-            staying = [claim for claim in claims if not is_terminating(claim)]
+            staying = [
+                claim
+                for claim in claims
+                if not is_terminating(claim)
+                and provider_id_of_claim(claim) not in self._commands.busy
+            ]
             limit: str | None = (spec_of(one.pool).get("limits") or {}).get("nodes")
             is_room = limit is None or len(claims) < int(limit)
             is_settled = len(staying) <= int(spec_of(one.pool)["replicas"])
@@ -191,6 +189,20 @@ class Disruption(Reconciler):
                 plan = static_plan(self._plans.template(one.pool), "static-replacement")
                 return Command(names.DRIFTED, [one], [plan])
         return None
+
+    def _in_drift_order(self, now: datetime, *, static: bool) -> list[Candidate]:
+        """Return the Drifted candidates, the empty ones first, and then by the time of their drift.
+
+        The real order is random among equal times, and in a static NodePool.
+        """
+        drifted = (
+            one
+            for one in self._found(now, forceful=True)
+            if is_true(one.claim, names.DRIFTED) and one.is_of_static_pool == static
+        )
+        return sorted(
+            drifted, key=lambda one: (bool(one.moving), changed_at(one.claim, names.DRIFTED))
+        )
 
     def _found(self, now: datetime, *, forceful: bool) -> Sequence[Candidate]:
         return candidates(self.context, self._plans, self._commands.busy, now, forceful=forceful)

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from forecast.model.simulated_node import SimulatedNode
 from forecast.nodepool_budgets import Disruption, DriftBudgets, drift_budgets_of
 from forecast.wording import counted, roughly
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -17,10 +16,13 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.governance import resolve_governance
 
+if TYPE_CHECKING:
+    from forecast.model.simulated_node import SimulatedNode
+
 _SET_POLICY: Final = "set rotateDrifted: true in the RotationPolicy"
 _CREATE_POLICY: Final = "apply a RotationPolicy with rotateDrifted: true"
 _ADD_BUDGET: Final = (
-    'add {nodes: "0", reasons: [Drifted]} to the NodePool\'s spec.disruption.budgets'
+    'add {nodes: "0", reasons: [Drifted]} to the NodePool\'s existing disruption budgets'
 )
 
 
@@ -64,9 +66,7 @@ class DriftOutlook(NamedTuple):
         code, effects = ObjectCode.KARPENTER_REPLACES_DRIFTED, self._effects()
         if self.is_held:
             code = ObjectCode.DRIFTED_NODES_STAY
-            effects = iter(
-                ["A disruption budget stops Karpenter from replacing them before they expire."]
-            )
+            effects = iter(["A disruption budget keeps them running until they are due or expire."])
         yield warning(code, " ".join((_count([self]), *effects, advice([self]))).rstrip())
 
     def _effects(self) -> Iterator[str]:
@@ -81,13 +81,9 @@ class DriftOutlook(NamedTuple):
         if opens <= self.now and self.budgets.has_pauses:
             when = "now, except during their scheduled pauses"
         yield f"The disruption budgets let Karpenter replace them {when}, {pace}."
-        if drains := [life.drift.deleted for life in self.lives if life.drift]:
-            last = (
-                f"within about {roughly(max(drains) - self.now)}"
-                if max(drains) > self.now
-                else "now"
-            )
-            yield f"Karpenter is expected to start {counted(len(drains), 'drain')} {last}."
+        if ends := [each.end or each.deleted for life in self.lives if (each := life.drift)]:
+            left = roughly(max(ends) - self.now)
+            yield f"Replacing {len(ends):,} of them takes about {left} from now."
         if skipped := [(n.claim.name, n.drift_blocker) for n in self.lives if n.drift_blocker]:
             name, why = skipped[0]
             which = f"{len(skipped):,} nodes, such as " if skipped[1:] else ""
@@ -113,21 +109,30 @@ def headline(outlooks: Sequence[DriftOutlook]) -> str:
     if not any(each.drifted for each in outlooks):
         return ""
     free = [each for each in outlooks if each.drifted and not each.is_held]
-    starts = [life.drift.start for each in free for life in each.lives if life.drift]
-    sentences = [_count(outlooks)]
-    if starts:
-        wait = min(starts) - free[0].now
-        when = f"starting in {roughly(wait)}" if wait else "starting now"
-        hours = "on its own schedule" if all(e.budgets.has_pauses for e in free) else "at any hour"
-        sentences.append(f"Karpenter replaces {len(starts):,} of them {hours}, {when}.")
-    if skipped := sum(bool(life.drift_blocker) for each in free for life in each.lives):
-        sentences.append(f"Karpenter is blocked from replacing {skipped:,}.")
+    sentences = [_count(outlooks), *_replacements(free)]
     held = [each for each in outlooks if each.drifted and each.is_held]
     if rotated := sum(each.drifted for each in held if each.is_rotated):
         sentences.append(f"The policy makes {rotated:,} of them due for rotation.")
     if kept := sum(each.drifted for each in held if not each.is_rotated):
-        sentences.append(f"A disruption budget keeps {kept:,} of them until they are old.")
+        sentences.append(
+            f"A disruption budget keeps {kept:,} of them until they are due or expire."
+        )
     return " ".join(sentences)
+
+
+def _replacements(pools: Sequence[DriftOutlook]) -> Iterator[str]:
+    """Yield sentences about the NodePools whose budgets let Karpenter replace Drifted nodes."""
+    lives = [life for each in pools for life in each.lives]
+    queued = sum(not (life.turn or life.drift_blocker) for life in lives)
+    if drifts := [life.drift for life in lives if life.drift]:
+        first, last = min(e.start for e in drifts), max(e.end or e.deleted for e in drifts)
+        when = f"in {roughly(first - pools[0].now)}" if first > pools[0].now else "now"
+        has_pauses = all(each.budgets.has_pauses for each in pools)
+        hours = "when its disruption budgets allow" if has_pauses else "at any hour"
+        yield f"Karpenter replaces {len(drifts) + queued:,} of them {hours}, starting {when}."
+        yield f"That takes {'more than' if queued else 'about'} {roughly(last - first)}."
+    if skipped := sum(bool(life.drift_blocker) for life in lives):
+        yield f"Karpenter is blocked from replacing {skipped:,} of them."
 
 
 def advice(outlooks: Sequence[DriftOutlook]) -> str:

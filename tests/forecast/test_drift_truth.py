@@ -1,0 +1,78 @@
+"""The forecast of Karpenter's drift is compared with the embedded cluster, node by node."""
+
+from __future__ import annotations
+
+import pytest
+from typing_extensions import override
+
+from tests.scenarios.drifted_fleets import (
+    MINUTE,
+    PoolDraw,
+    assert_agreement,
+    build_fleet,
+    compare,
+    draw_fleet,
+    slow_shape,
+)
+from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.policies import policy, stamp
+from tests.scenarios.stage import Object
+from tests.support.known_failures import KnownFailure
+from tests.support.sizes import sized
+
+KNOWN = {
+    93: KnownFailure(
+        "Karpenter pauses all drift while expired Pods of a static NodePool at its limit fit on no node",
+        "largest deviation",
+    ),
+    95: KnownFailure(
+        "Karpenter happens to poll in the seconds for which a PDB is open between two evictions",
+        "largest deviation",
+    ),
+}
+SEEDS = [
+    pytest.param(seed, marks=KNOWN[seed].xfail if seed in KNOWN else ())
+    for seed in sized((47, 60), soak=tuple(range(100)))
+]
+
+
+class Uninstalled(EmbeddedStage):
+    """A cluster on which nothing calls the hook server."""
+
+    @override
+    def _install_controllers(self) -> None:
+        pass
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", SEEDS)
+def test_karpenter_alone_ends_each_node_within_one_drain_of_the_forecast(seed: int) -> None:
+    with Uninstalled("w", seed=seed) as stage:
+        build_fleet(stage, draw_fleet(seed))
+        assert_agreement(compare(stage, 30 * MINUTE), print)
+
+
+PAUSE = {"nodes": "0", "schedule": ("{0.minute} * * * *", 0), "duration": "1m"}
+SITUATIONS: dict[str, tuple[Object, set[str]]] = {
+    "paused": (PAUSE, {"rotation", "drift"}),
+    "frozen": (PAUSE, {"drift"}),
+    "held": ({"nodes": "0", "reasons": ["Drifted"]}, {"rotation", "stays"}),
+    "invalid schedule": (PAUSE | {"schedule": ("0 9 * * 7", 0)}, {"rotation", "stays"}),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("situation", sized(["paused"], soak=list(SITUATIONS)))
+def test_drift_beside_rotations_follows_the_forecast(situation: str) -> None:
+    """After the pause, the first rotation's drain still uses up the budget."""
+    extra, expected = SITUATIONS[situation]
+    draw = PoolDraw(slow_shape(3, "5m"), None, (), 3, [{"nodes": "1"}, extra], None)
+    with EmbeddedStage("w") as stage:
+        (world,) = build_fleet(stage, [draw])
+        if situation == "frozen":
+            world.annotate_pool(freeze=stamp(stage.now() + 60 * MINUTE))
+        surge = {"cooldownAfter": "10m"}
+        stage.api.apply_objects(policy(world.name, surge=surge, rotateDrifted=True))
+        endings = compare(stage, 6 * MINUTE)
+    assert_agreement(endings, print)
+    assert {real.how for _, real in endings.values()} == expected
