@@ -66,14 +66,18 @@ class Cron(NamedTuple):
 
     def last_start(self, since: datetime, now: datetime) -> datetime | None:
         """Return the schedule's last time that is after ``since`` and not after ``now``, or None."""
-        days = range(now.astimezone(UTC).toordinal(), max(since.toordinal() - 2, 0), -1)
+        now = now.astimezone(UTC)
+        days = map(date.fromordinal, range(now.toordinal(), max(since.toordinal() - 2, 0), -1))
+        present = (now.date(), now.hour, now.minute)
         starts = (
             datetime.combine(day, time(hour, minute), UTC)
-            for day in filter(self._is_day, map(date.fromordinal, days))
+            for day in filter(self._is_day, days)
             for hour in reversed(self.hours)
+            if (day, hour, 0) <= present
             for minute in reversed(self.minutes)
+            if (day, hour, minute) <= present
         )
-        last = next((start for start in starts if start <= now), since)
+        last = next(starts, since)
         return last if last > since else None
 
     def _is_day(self, day: date) -> bool:

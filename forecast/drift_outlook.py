@@ -35,6 +35,8 @@ class DriftOutlook(NamedTuple):
     # The NodeClaims that are not being deleted.
     claims: Sequence[Claim]
     now: datetime
+    # When the budgets first allow a replacement, which may be NEVER.
+    opens: datetime
     # The Drifted nodes in a forecast. Empty if only the settings are known.
     lives: Sequence[SimulatedNode]
 
@@ -46,7 +48,7 @@ class DriftOutlook(NamedTuple):
     @property
     def is_held(self) -> bool:
         """Whether the disruption budgets never let Karpenter replace a Drifted node."""
-        return self.pool.drift_is_held or self.budgets.pause_end(self.now) == NEVER
+        return self.pool.drift_is_held or self.opens == NEVER
 
     @property
     def is_rotated(self) -> bool:
@@ -70,7 +72,7 @@ class DriftOutlook(NamedTuple):
         yield warning(code, " ".join((_count([self]), *effects, advice([self]))).rstrip())
 
     def _effects(self) -> Iterator[str]:
-        opens = self.budgets.pause_end(self.now)
+        opens = self.opens
         allowed, _ = self.budgets.allowance(len(self.claims), opens)
         pace = (
             "all at once"
@@ -94,12 +96,14 @@ def drift_outlook_of(
     obs: Observation, disruption: Disruption | None, lives: Iterable[SimulatedNode]
 ) -> DriftOutlook:
     """Return the outlook of a NodePool. ``lives`` are its nodes in a forecast, if there is one."""
+    budgets = drift_budgets_of(disruption)
     return DriftOutlook(
         obs.pool,
         resolve_governance(obs.policies, obs.pool.labels).policy,
-        drift_budgets_of(disruption),
+        budgets,
         [claim for claim in obs.claims if not (claim.deleting or obs.pool.deleting)],
         obs.now,
+        budgets.pause_end(obs.now) if any(claim.drifted for claim in obs.claims) else obs.now,
         [life for life in lives if life.claim.drifted],
     )
 

@@ -6,6 +6,7 @@ import pytest
 from typing_extensions import override
 
 from tests.scenarios.drifted_fleets import (
+    DRAIN,
     MINUTE,
     PoolDraw,
     assert_agreement,
@@ -17,6 +18,7 @@ from tests.scenarios.drifted_fleets import (
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.policies import policy, stamp
 from tests.scenarios.stage import Object
+from tests.scenarios.world import World
 from tests.support.known_failures import KnownFailure
 from tests.support.sizes import sized
 
@@ -41,7 +43,7 @@ class Uninstalled(EmbeddedStage):
 
     @override
     def _install_controllers(self) -> None:
-        pass
+        """Install nothing, which saves the time of the syncs."""
 
 
 @pytest.mark.slow
@@ -50,6 +52,24 @@ def test_karpenter_alone_ends_each_node_within_one_drain_of_the_forecast(seed: i
     with Uninstalled("w", seed=seed) as stage:
         build_fleet(stage, draw_fleet(seed))
         assert_agreement(compare(stage, 30 * MINUTE), print)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("nodes", sized(["100%"], soak=["10%", "3", "100%"]))
+def test_nodes_with_several_pods_that_drift_together_keep_the_forecast_pace(nodes: str) -> None:
+    """The order of such nodes is random, so only the times of the drains are compared."""
+    with Uninstalled("w") as stage:
+        world = World(stage, "w0", slow_shape(5, "10m"))
+        world.create()
+        world.require_available(0)
+        world.lodge("small", "1", world.size)
+        world.register_after("20s")
+        world.live_for("700h")
+        stage.pause(30)
+        stage.api.patch("NodePool", "w0", {"spec": {"disruption": {"budgets": [{"nodes": nodes}]}}})
+        told, real = map(sorted, zip(*compare(stage, 10 * MINUTE).values(), strict=True))
+    assert {each.how for each in real} == {"drift"}
+    assert all(abs(a.at - b.at) <= DRAIN for a, b in zip(told, real, strict=True))
 
 
 PAUSE = {"nodes": "0", "schedule": ("{0.minute} * * * *", 0), "duration": "1m"}

@@ -192,5 +192,6 @@ def assert_agreement(endings: dict[str, tuple[Ending, Ending]], say: Callable[[s
     )
     deviation = f"largest deviation: {worst.total_seconds():.0f} s"
     say("\n".join((*rows, deviation)))
-    others = [name for name, (told, real) in endings.items() if told.how != real.how]
+    # A drain near the end of the period may fall on either side of it.
+    others = [name for name, both in endings.items() if len({e.how for e in both} - {"stays"}) > 1]
     assert_no_problems([*others, deviation] if worst > DRAIN else others)

@@ -35,15 +35,15 @@ def one_node(
         is_next = window and life.rotation and life.rotation.start < window.end
         yield f"The node is {'' if is_next else 'not '}rotated in the next maintenance window."
     cause = life.cause or life.later_cause or life.skip_cause
-    if life.drift_blocker:
-        yield f"The node is Drifted, but Karpenter skips it, because {life.drift_blocker}."
-    if life.claim.drifted and (offer := drift_outlook.advice(report.drift)):
-        yield offer
     if cause is not None and not life.drift:
         yield from _explanation(report, life, cause)
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
         yield f"The node is {reason}. {words.OUTCOME_EXPLANATIONS[words.fate(life)]}"
+    if life.drift_blocker:
+        yield f"The node is Drifted, but Karpenter skips it, because {life.drift_blocker}."
+    if life.claim.drifted and (offer := drift_outlook.advice(report.drift)):
+        yield offer
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
         yield f"The node belongs to NodePool {claim.pool}. {words.schedule_of(policy)}"
