@@ -107,7 +107,8 @@ def _parse_field(
 ) -> tuple[int, ...]:
     """Return the values of a cron field such as "1,4-8/2"."""
     values: set[int] = set()
-    for part in field.split(","):
+    # Karpenter ignores a stray comma.
+    for part in [part for part in field.split(",") if part] or [field]:
         span, has_step, step = part.partition("/")
         ends = [str(lowest), str(highest)] if span in _ANY else span.split("-", 1)
         first, *rest = (lowest + names.index(end) if end in names else _number(end) for end in ends)

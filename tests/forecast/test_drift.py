@@ -215,6 +215,11 @@ def test_an_invalid_budget_for_any_reason_stops_drift(invalid: Object, advice: s
     assert advice in message
 
 
+def test_a_stray_comma_does_not_make_a_schedule_invalid() -> None:
+    world = (policy(), budgets({"nodes": "1"}, pause("0 9,,10, * * *")))
+    assert drains(planned(*world, *THREE, *PODS)) == ONE_BY_ONE
+
+
 def test_schedules_are_active_when_the_embedded_karpenter_finds_them_active() -> None:
     chance = Random(0)
     fields = ("0 */20 5,50", "* 9 8-17/3", "* ? 1-10 */2 31", "* * FEB 6/2", "* * mon-fri 0 */3")
