@@ -113,7 +113,7 @@ def build_check_report(
             Row(finding, governing, pool.name) for finding in inputs.manifest_findings_of(pool.name)
         ]
         claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
-        obs = Observation(now, pool, inputs.policies, claims)
+        obs = Observation(now, pool, inputs.policies, claims, suspended=inputs.suspended)
         drift = drift_outlook_of(obs, disruption, (lives or {}).get(pool.name, ()))
         result.drift.append(drift)
         result.rows += [Row(finding, governing, pool.name) for finding in drift.findings()]

@@ -3,27 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
+from enum import Enum
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from forecast.nodepool_budgets import Disruption, DriftBudgets, drift_budgets_of
-from forecast.wording import counted, roughly
+from forecast.wording import counted, named, roughly
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.due import is_requested, rotates_for_drift
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.windows import occurrences
+from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 if TYPE_CHECKING:
     from forecast.model.simulated_node import SimulatedNode
 
-_SET_POLICY: Final = "set rotateDrifted: true in the RotationPolicy"
-_CREATE_POLICY: Final = "apply a RotationPolicy with rotateDrifted: true"
-_ADD_BUDGET: Final = (
-    'add {nodes: "0", reasons: [Drifted]} to the NodePool\'s existing disruption budgets'
-)
+_BUDGET: Final = '{nodes: "0", reasons: [Drifted]}'
+_MAX_NAMED: Final = 3
+_FORTNIGHT: Final = timedelta(days=14)
+
+
+class _Fate(Enum):
+    """What happens to a Drifted node, as a sentence about all such nodes."""
+
+    REPLACED = "Karpenter can replace {nodes} {detail}."
+    ROTATED = "noderotation rotates {nodes} {detail}."
+    QUEUED = "noderotation has queued {nodes} for rotation."
+    STOPPED = "Neither Karpenter nor noderotation replaces {nodes}{detail}."
+    EXPIRED = "{subject} will expire before being replaced."
+    LEFT = "{subject} will still be running when the plan ends."
+    SKIPPED = "Karpenter is blocked from replacing {nodes}{detail}."
+    KEPT = "Disruption budgets stop Karpenter from replacing {nodes}."
 
 
 class DriftOutlook(NamedTuple):
@@ -39,6 +55,8 @@ class DriftOutlook(NamedTuple):
     opens: datetime
     # The Drifted nodes in a forecast. Empty if only the settings are known.
     lives: Sequence[SimulatedNode]
+    # Why no rotation starts until a user acts, as a clause, or "".
+    stopped_by: str
 
     @property
     def drifted(self) -> int:
@@ -50,10 +68,37 @@ class DriftOutlook(NamedTuple):
         """Whether the disruption budgets never let Karpenter replace a Drifted node."""
         return self.pool.drift_is_held or self.opens == NEVER
 
+    def fates(self) -> Iterator[tuple[_Fate, SimulatedNode | None]]:
+        """Yield what happens to each Drifted node, with its forecast if there is one."""
+        lives = {life.claim.name: life for life in self.lives}
+        for claim in (each for each in self.claims if each.drifted):
+            life = lives.get(claim.name)
+            yield self._fate(claim, life), life
+
+    def _fate(self, claim: Claim, life: SimulatedNode | None) -> _Fate:
+        is_ours = self.policy is not None and (
+            rotates_for_drift(self.policy, self.pool) or is_requested(self.pool, claim)
+        )
+        if self.is_held and not is_ours:
+            return _Fate.KEPT
+        if life and life.rotation and (is_ours or not life.drift_blocker):
+            return _Fate.ROTATED
+        if self.is_held and self.stopped_by:
+            return _Fate.STOPPED
+        if life and life.drift_blocker and not self.is_held:
+            return _Fate.SKIPPED
+        waiting = (_Fate.LEFT if life else _Fate.QUEUED) if self.is_held else _Fate.REPLACED
+        return _Fate.EXPIRED if life and life.missed else waiting
+
     @property
-    def is_rotated(self) -> bool:
-        """Whether the RotationPolicy makes Drifted nodes due."""
-        return self.policy is not None and self.policy.rotate_drifted
+    def ignores_windows(self) -> bool:
+        """Whether Drifted nodes are kept, or may be replaced outside the maintenance windows."""
+        if self.is_held or not self.drifted:
+            return any(fate is _Fate.KEPT for fate, _ in self.fates())
+        if self.policy is None or not self.budgets.has_pauses:
+            return True
+        windows = occurrences(self.policy.windows, self.now, add_clamped(self.now, _FORTNIGHT))
+        return any(self.budgets.pause_end(a.end) < b.start for a, b in pairwise(windows))
 
     def findings(self) -> Iterator[Finding]:
         """Yield a warning for an invalid budget, and one if the Drifted nodes do not follow the windows."""
@@ -63,95 +108,125 @@ class DriftOutlook(NamedTuple):
                 "Karpenter neither consolidates nodes nor replaces Drifted nodes, because the NodePool's"
                 f" {problem}",
             )
-        if not self.drifted or (self.is_held and self.is_rotated):
-            return
-        code, effects = ObjectCode.KARPENTER_REPLACES_DRIFTED, self._effects()
-        if self.is_held:
-            code = ObjectCode.DRIFTED_NODES_STAY
-            effects = iter(["A disruption budget keeps them running until they are due or expire."])
-        yield warning(code, " ".join((_count([self]), *effects, advice([self]))).rstrip())
-
-    def _effects(self) -> Iterator[str]:
-        opens = self.opens
-        allowed, _ = self.budgets.allowance(len(self.claims), opens)
-        pace = (
-            "all at once"
-            if allowed >= self.drifted > 1
-            else f"{min(allowed, self.drifted)} at a time"
-        )
-        when = "now, at any hour" if opens <= self.now else f"in {roughly(opens - self.now)}"
-        if opens <= self.now and self.budgets.has_pauses:
-            when = "now, except during their scheduled pauses"
-        yield f"The disruption budgets let Karpenter replace them {when}, {pace}."
-        if ends := [each.end or each.deleted for life in self.lives if (each := life.drift)]:
-            left = roughly(max(ends) - self.now)
-            yield f"Replacing {len(ends):,} of them takes about {left} from now."
-        if skipped := [(n.claim.name, n.drift_blocker) for n in self.lives if n.drift_blocker]:
-            name, why = skipped[0]
-            which = f"{len(skipped):,} nodes, such as " if skipped[1:] else ""
-            yield f"Karpenter skips {which}NodeClaim {name}, because {why}."
+        if self.ignores_windows:
+            code = (
+                ObjectCode.DRIFTED_NODES_STAY
+                if self.is_held
+                else ObjectCode.KARPENTER_REPLACES_DRIFTED
+            )
+            yield warning(code, f"{headline([self])} {advice([self])}".rstrip())
 
 
 def drift_outlook_of(
     obs: Observation, disruption: Disruption | None, lives: Iterable[SimulatedNode]
 ) -> DriftOutlook:
     """Return the outlook of a NodePool. ``lives`` are its nodes in a forecast, if there is one."""
-    budgets = drift_budgets_of(disruption)
+    budgets, pool, now = drift_budgets_of(disruption), obs.pool, obs.now
+    policy = resolve_governance(obs.policies, pool.labels).policy
+    has_drift, holds = any(claim.drifted for claim in obs.claims), []
+    if policy and has_drift:
+        holds = [
+            *policy_held_by(policy, now, suspended=obs.suspended),
+            *pool_held_by(pool, policy, now),
+        ]
     return DriftOutlook(
-        obs.pool,
-        resolve_governance(obs.policies, obs.pool.labels).policy,
+        pool,
+        policy,
         budgets,
-        [claim for claim in obs.claims if not (claim.deleting or obs.pool.deleting)],
-        obs.now,
-        budgets.pause_end(obs.now) if any(claim.drifted for claim in obs.claims) else obs.now,
+        [claim for claim in obs.claims if not (claim.deleting or pool.deleting)],
+        now,
+        budgets.pause_end(now) if has_drift else now,
         [life for life in lives if life.claim.drifted],
+        next((each.why for each in holds if each.until is None), ""),
     )
 
 
 def headline(outlooks: Sequence[DriftOutlook]) -> str:
-    """Return how many nodes are Drifted and who replaces them in the forecast, or "" if none is Drifted."""
-    if not any(each.drifted for each in outlooks):
+    """Return how many nodes are Drifted and what happens to each of them, or "" if none is Drifted."""
+    drifted = [(fate, each, life) for each in outlooks for fate, life in each.fates()]
+    if not drifted:
         return ""
-    free = [each for each in outlooks if each.drifted and not each.is_held]
-    sentences = [_count(outlooks), *_replacements(free)]
-    held = [each for each in outlooks if each.drifted and each.is_held]
-    if rotated := sum(each.drifted for each in held if each.is_rotated):
-        sentences.append(f"The policy makes {rotated:,} of them due for rotation.")
-    if kept := sum(each.drifted for each in held if not each.is_rotated):
-        sentences.append(
-            f"A disruption budget keeps {kept:,} of them until they are due or expire."
-        )
+    total = counted(sum(len(each.claims) for each in outlooks), "node")
+    sentences = [f"{len(drifted):,} of {total} {'are' if drifted[1:] else 'is'} Drifted."]
+    for fate in _Fate:
+        if group := [(each, life) for own, each, life in drifted if own is fate]:
+            pools = {each.pool.name: each for each, _ in group}
+            subject = counted(len(group), "node")
+            if len(pools) < len(outlooks) and len(pools) <= _MAX_NAMED:
+                nodes = subject = f"{subject} in {named('NodePool', pools)}"
+            elif len(group) < len(drifted):
+                nodes = subject = f"{len(group):,} of them"
+            else:
+                nodes, subject = ("them", "They") if group[1:] else ("it", "It")
+            lives = [life for _, life in group if life]
+            detail = _detail(fate, list(pools.values()), lives, is_brief=len(outlooks) > 1)
+            sentences.append(fate.value.format(nodes=nodes, subject=subject, detail=detail))
     return " ".join(sentences)
 
 
-def _replacements(pools: Sequence[DriftOutlook]) -> Iterator[str]:
-    """Yield sentences about the NodePools whose budgets let Karpenter replace Drifted nodes."""
-    lives = [life for each in pools for life in each.lives]
-    queued = sum(not (life.turn or life.drift_blocker) for life in lives)
-    if drifts := [life.drift for life in lives if life.drift]:
-        first, last = min(e.start for e in drifts), max(e.end or e.deleted for e in drifts)
-        when = f"in {roughly(first - pools[0].now)}" if first > pools[0].now else "now"
-        has_pauses = all(each.budgets.has_pauses for each in pools)
-        hours = "when its disruption budgets allow" if has_pauses else "at any hour"
-        yield f"Karpenter replaces {len(drifts) + queued:,} of them {hours}, starting {when}."
-        yield f"That takes {'more than' if queued else 'about'} {roughly(last - first)}."
-    if skipped := sum(bool(life.drift_blocker) for life in lives):
-        yield f"Karpenter is blocked from replacing {skipped:,} of them."
+def _detail(
+    fate: _Fate, pools: Sequence[DriftOutlook], lives: Sequence[SimulatedNode], *, is_brief: bool
+) -> str:
+    """Return when or why nodes meet their fate."""
+    first = pools[0]
+    ends = [e.end or e.start for life in lives if (e := life.rotation or life.drift)]
+    left = roughly(max(ends, default=first.now) - first.now)
+    if fate is _Fate.ROTATED:
+        return f"within {left}"
+    if fate is _Fate.STOPPED and len({each.stopped_by for each in pools}) == 1:
+        return f", because {first.stopped_by}"
+    if fate is _Fate.SKIPPED and not is_brief:
+        return f". It skips NodeClaim {lives[0].claim.name}, because {lives[0].drift_blocker}"
+    if fate is not _Fate.REPLACED:
+        return ""
+    wait = min(each.opens for each in pools) - first.now
+    text = "at any hour"
+    if all(each.budgets.has_pauses for each in pools):
+        text = f"when the disruption budgets allow it ({f'in {roughly(wait)}' if wait else 'now'})"
+    if not is_brief and first.drifted > 1:
+        allowed, _ = first.budgets.allowance(len(first.claims), first.opens)
+        text += ", all at once" if allowed >= first.drifted else f", {allowed} at a time"
+    if ends:
+        text += (
+            f", and will finish in about {left}"
+            if len(ends) == len(lives)
+            else f", and needs more than {left}"
+        )
+    return text
 
 
 def advice(outlooks: Sequence[DriftOutlook]) -> str:
     """Return how to have the Drifted nodes replaced in maintenance windows, or "" if nothing can change."""
-    pools = [each for each in outlooks if each.drifted and not each.pool.built_in]
+    pools = [each for each in outlooks if each.ignores_windows and not each.pool.built_in]
+    # A node that Karpenter skips for its Pods or an annotation would block a rotation too.
+    pools = [
+        e
+        for e in pools
+        if e.budgets.has_pauses or any(f is not _Fate.SKIPPED for f, _ in e.fates())
+    ]
     steps = []
-    if not all(each.is_rotated for each in pools):
-        steps.append(_SET_POLICY if all(each.policy for each in pools) else _CREATE_POLICY)
-    if not all(each.is_held for each in pools):
-        steps.append(_ADD_BUDGET)
+    if not all(each.policy for each in pools):
+        steps.append("use a RotationPolicy with rotateDrifted: true")
+    elif policies := [e.policy.name for e in pools if e.policy and not e.policy.rotate_drifted]:
+        steps.append(f"set rotateDrifted: true in {named('RotationPolicy', policies)}")
+    if free := [each.pool.name for each in pools if not each.is_held]:
+        steps.append(f"add {_BUDGET} to the disruption budgets of {named('NodePool', free)}")
     return (
-        f"To replace Drifted nodes in maintenance windows, {', and '.join(steps)}." if steps else ""
+        f"To replace Drifted nodes in maintenance windows, {'. Then '.join(steps)}."
+        if steps
+        else ""
     )
 
 
-def _count(outlooks: Sequence[DriftOutlook]) -> str:
-    drifted, nodes = sum(e.drifted for e in outlooks), sum(len(e.claims) for e in outlooks)
-    return f"{drifted:,} of {counted(nodes, 'node')} {'is' if drifted == 1 else 'are'} Drifted."
+def baseline_caveat(outlooks: Sequence[DriftOutlook]) -> str:
+    """Return a remark for the comparison if the plan rotates nodes whose drift a budget blocks, or ""."""
+    if any(
+        life.rotation and (each.is_held or life.rotation.start < each.opens)
+        for each in outlooks
+        for life in each.lives
+    ):
+        return (
+            '"Karpenter alone" includes your disruption budgets that block drift. Without them,'
+            " Karpenter would replace the Drifted nodes itself, with a new node first."
+        )
+    return ""

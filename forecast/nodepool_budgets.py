@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterable, Iterator
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 from forecast.cron import DAYS, Cron, parse_cron
@@ -80,10 +81,10 @@ class DriftBudgets(NamedTuple):
         )
         return min(limits, key=lambda e: (e[0], now - e[1]), default=(sys.maxsize, NEVER))
 
-    def pause_end(self, now: datetime) -> datetime:
+    def pause_end(self, now: datetime, sight: timedelta = _LONGEST_PAUSE) -> datetime:
         """Return the first time from ``now`` on at which no budget is zero, or NEVER if none is in sight."""
         at = now
-        while at - now <= _LONGEST_PAUSE:
+        while at - now <= sight:
             allowed, until = self.allowance(1, at)
             if allowed or until == NEVER:
                 return at if allowed else NEVER
@@ -96,6 +97,9 @@ class DriftBudgets(NamedTuple):
         return any(each.schedule and not each.amount for each in self.budgets)
 
 
+_BLOCKED: Final = DriftBudgets((_Budget(0, is_percentage=False),))
+
+
 def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
     """Return the budgets that apply to drift. None stands for Karpenter's defaults."""
     budgets = []
@@ -103,10 +107,18 @@ def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
         budget = _parse_budget(written)
         if isinstance(budget, str):
             problem = f"spec.disruption.budgets[{number}] {budget}"
-            return DriftBudgets((_Budget(0, is_percentage=False),), problem)
+            return _BLOCKED._replace(problem=problem)
         if _applies(written, _DRIFTED):
             budgets.append(budget)
-    return DriftBudgets(tuple(budgets))
+    pauses = tuple(e for e in budgets if e.schedule and e.schedule.is_weekly and not e.amount)
+    return _BLOCKED if _leave_no_gap(pauses) else DriftBudgets(tuple(budgets))
+
+
+@lru_cache
+def _leave_no_gap(pauses: tuple[_Budget, ...]) -> bool:
+    """Return whether weekly pauses add up to an endless one, which a forecast need not step through."""
+    days = len(DAYS) if any(each.schedule and each.schedule.weekdays for each in pauses) else 1
+    return DriftBudgets(pauses).pause_end(datetime.fromtimestamp(0, UTC), timedelta(days)) == NEVER
 
 
 def pauses_of(budgets: Iterable[object]) -> Iterator[Pause]:

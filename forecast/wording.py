@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.name_lists import format_name_list
 
 _MAX_CONVERTIBLE_TIME: Final = datetime(9999, 12, 30, tzinfo=UTC)
 """The time from which timestamps are not converted to a local time zone, because the year could overflow."""
@@ -30,6 +32,13 @@ def roughly(span: timedelta) -> str:
 def counted(number: int, noun: str) -> str:
     """Return a number followed by a noun in singular or plural, such as "1 node" or "3 nodes"."""
     return f"{number:,} {noun}" + ("" if number == 1 else "s")
+
+
+def named(kind: str, names: Iterable[str]) -> str:
+    """Return a kind with the first few names, such as "NodePool web" or "NodePools data, web"."""
+    unique = sorted(set(names))
+    plural = f"{kind[:-1]}ies" if kind.endswith("y") else f"{kind}s"
+    return f"{plural if unique[1:] else kind} {format_name_list(unique, 3)}"
 
 
 def short_node_name(name: str) -> str:

@@ -41,7 +41,7 @@ def print_caveat(text: str) -> None:
 
 def print_text(text: str, *, err: bool = False) -> None:
     """Print text for a person to read, and wrap each line that is wider than the terminal."""
-    click.echo("\n".join(fit_lines(text.split("\n"), terminal_width())), err=err)
+    click.echo("\n".join(fit_lines(text.split("\n"), terminal_width(err=err))), err=err)
 
 
 def print_note(text: str) -> None:

@@ -18,6 +18,7 @@ from forecast.model.plan import Plan, PoolPlan
 from forecast.model.replicas import Replicas, replicas_of
 from forecast.model.simulated_node import SimulatedNode
 from forecast.model.working_hours import WorkingHours
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.records import Workload
 
 
@@ -159,11 +160,19 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         ]
         outages.sort(key=lambda outage: outage.start)
         effects = effects_of(drains, moves, ends)
+        # If no Pod ever leaves a node, Karpenter launches no successor that could be drained in its turn.
+        last = {
+            life.origin: life.generation
+            for life, effect in effects.items()
+            if effect.end == NEVER and not (effect.has_evictable_pod or life.has_new_node_first)
+        }
         times = {
             life: extra_node_time(life, effects.get(life), alone.now, alone.until)
             for each in pools
             for life in each.lives
+            if life.generation <= last.get(life.origin, life.generation)
         }
+        drains = [drain for drain in drains if drain.life in times]
         names = (each.pool.name for each in pools)
         return _measure(names, _Course(drains, outages, moves, effects, times), hours)
 

@@ -65,6 +65,19 @@ class Commands(click.Group):
         return command
 
     @override
+    def invoke(self, ctx: click.Context) -> object:
+        try:
+            return super().invoke(ctx)
+        except click.ClickException as error:
+            from noderotation.wrapping import fit_lines, terminal_width  # noqa: PLC0415
+
+            # click would print the error without wrapping it.
+            error.show(shown := io.StringIO())
+            for line in fit_lines(shown.getvalue().splitlines(), terminal_width(err=True)):
+                click.echo(line, err=True)
+            ctx.exit(error.exit_code)
+
+    @override
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):
             formatter.write_dl(list(COMMANDS.items()))

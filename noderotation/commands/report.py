@@ -29,6 +29,7 @@ from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json
 from noderotation.output.history.report_text import report_text
 from noderotation.output.layout import printable
+from noderotation.wrapping import STANDARD_WIDTH
 
 _DEFAULT_PERIOD: Final = timedelta(days=30)
 _FIRST_SYNC: Final = timedelta(minutes=10)
@@ -195,4 +196,6 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
         ):
             print_note(printable(note))
     else:
-        print_text(report_text(report, scope.screen()))
+        print_text(
+            report_text(report, scope.screen(STANDARD_WIDTH) if report.images else scope.screen())
+        )

@@ -145,9 +145,11 @@ def _drift_outlooks(
     outlooks = []
     for pool in shown:
         obs, own = fleet.observation(pool, now), replace(fleet, node_pools={pool.name: pool})
-        is_drifting = not pool.drift_is_held and any(claim.drifted for claim in obs.claims)
-        lives = build_alone(own, now, assumed).lives if is_drifting else ()
-        outlooks.append(drift_outlook_of(obs, fleet.disruptions.get(pool.name), lives))
+        outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), ())
+        if outlook.drifted and not outlook.is_held:
+            lives = build_alone(own, now, assumed).lives
+            outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), lives)
+        outlooks.append(outlook)
     return outlooks
 
 

@@ -19,7 +19,8 @@ from noderotation.flags.shared import Flags, combined, grouped, source_flags
 from noderotation.flags.values import zone_flag
 from noderotation.inputs.history_source import DUMP_COMMAND
 from noderotation.inputs.times import parse_time_flag
-from noderotation.output.layout import Screen
+from noderotation.output.layout import SCREEN, Screen
+from noderotation.wrapping import terminal_width
 
 EPILOG: Final = (
     f"\b\nTo read a file, save the output of this command and pass it as FILE:\n{DUMP_COMMAND}"
@@ -57,9 +58,9 @@ class Scope:
             require_name("--pool", "NodePool", pool, archive.pools)
         return archive.of_pools(self.pools) if self.pools else archive
 
-    def screen(self) -> Screen:
+    def screen(self, in_pipe: int = SCREEN.width) -> Screen:
         """Return the space for text."""
-        return Screen(unlimited=self.everything)
+        return Screen(min(terminal_width(in_pipe), SCREEN.width), unlimited=self.everything)
 
 
 def require_name(flag: str, kind: str, name: str, known: Iterable[str]) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+from forecast.drift_outlook import baseline_caveat
 from forecast.model.comparison import Comparison, Measures, Side
 from forecast.model.moves import Outage
 from forecast.report import Report
@@ -50,7 +51,7 @@ _NODE_MEASURES: Final = frozenset(
     }
 )
 _COSTS: Final = frozenset({"drained", "evictions", "extra_node_time"})
-_HEADER: Final = ("COST", "KARPENTER ALONE", "THIS PLAN", "CHANGE", "")
+_HEADER: Final = ("COST", "KARPENTER ALONE", "PLAN", "CHANGE")
 _POOL_COLUMNS: Final = {
     "expired": "EXPIRE",
     "in_working_hours": "IN WORKING HOURS",
@@ -76,6 +77,11 @@ class MeasureRow(NamedTuple):
     # Whether the row belongs to the price of the plan, which no output may hide.
     is_cost: bool
 
+    @property
+    def cells(self) -> tuple[str, ...]:
+        """The row of a text table."""
+        return self.label, self.alone, self.planned, f"{self.change} {self.verdict}".lstrip()
+
 
 def measure_rows(comparison: Comparison) -> list[MeasureRow]:
     """Return each measure that the input has the objects for."""
@@ -88,7 +94,10 @@ def measure_rows(comparison: Comparison) -> list[MeasureRow]:
             show = _hours if attribute == "extra_node_time" else _amount
             verdict = "same" if after == before else "better" if after < before else "worse"
             sign = "+" if after > before else "-"
-            change = "" if after == before else sign + show(abs(after - before))
+            difference = abs(after - before)
+            if show is _hours:
+                difference = abs(_rounded(after) - _rounded(before)) or difference
+            change = "" if after == before else sign + show(difference)
             is_cost = verdict == "worse" or attribute in _COSTS
             rows.append(MeasureRow(label, show(before), show(after), change, verdict, is_cost))
     return rows
@@ -97,16 +106,16 @@ def measure_rows(comparison: Comparison) -> list[MeasureRow]:
 def measures_table(comparison: Comparison, *, complete: bool) -> Table:
     """Return the costs, which are never cut, and the benefits. ``complete`` adds the unchanged measures."""
     measures = measure_rows(comparison)
-    rows = [row[:-1] for row in measures if row.is_cost]
+    rows = [row.cells for row in measures if row.is_cost]
     better, same = (
-        [row[:-1] for row in measures if row.verdict == verdict and not row.is_cost]
+        [row.cells for row in measures if row.verdict == verdict and not row.is_cost]
         for verdict in ("better", "same")
     )
-    rows.append(("BENEFIT" if better else "BENEFIT: no other measure improves", "", "", "", ""))
+    rows.append(("BENEFIT" if better else "BENEFIT: no other measure improves", "", "", ""))
     required = len(rows) + len(better[:2])
     rows += better
     if complete and same:
-        rows += [("UNCHANGED", "", "", "", ""), *same]
+        rows += [("UNCHANGED", "", "", ""), *same]
     return Table("benefit", _HEADER, rows, wanted=required + 1, required=required)
 
 
@@ -124,6 +133,11 @@ def cost_sentence(comparison: Comparison) -> str:
     if comparison.expected.total == comparison.alone.total:
         return f"Cost with Karpenter alone: {alone} (while old and new nodes overlap)."
     return f"Cost: {expected}. Karpenter alone: {alone}."
+
+
+def _rounded(time: timedelta) -> timedelta:
+    hours = time / timedelta(hours=1)
+    return timedelta(hours=round(hours, 1 if hours >= 1 else 2))
 
 
 def _hours(time: timedelta) -> str:
@@ -165,6 +179,7 @@ def comparison_lines(report: Report) -> list[str]:
         f"This compares the next {span} with what Karpenter would do alone.",
         hours_sentence(report.comparison),
         *table_lines(table.header, table.rows),
+        *filter(None, [baseline_caveat(report.drift)]),
     ]
     if len(by_pool) > 1:
         lines += ["", "For each NodePool, Karpenter alone -> with noderotation:"]

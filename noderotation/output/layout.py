@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from forecast.wording import counted, short_node_name
 from hooks.values import value_class
-from noderotation.wrapping import terminal_width, wrap
+from noderotation.wrapping import STANDARD_WIDTH, terminal_width, width_of, wrap
 
 SCREEN_HEIGHT: Final = 23
 """The lines that an answer may take, which leaves one line of a small terminal for the prompt."""
@@ -48,11 +48,11 @@ def table_lines(
         sizes = [max(map(len, column)) for column in zip(*cells, strict=True)]
         titles = [header[n] for n in kept]
         lines = _aligned([titles, *cells])
-        if max(map(len, lines)) > width:
+        if max(map(width_of, lines)) > width:
             lines = _aligned([*zip(*map(_split_title, titles, sizes), strict=True), *cells])
-        if len(kept) == 1 or max(map(len, lines)) <= width:
+        if len(kept) == 1 or max(map(width_of, lines)) <= width:
             break
-        if sizes[0] > max(width // 3, *sizes[1:]):
+        if sizes[0] > max(width // 3 - 1, *sizes[1:]):
             longest_name = sizes[0] - 1
         else:
             del kept[max(range(1, len(kept)), key=lambda n: (sizes[n], n))]
@@ -81,7 +81,7 @@ def _split_title(title: str, size: int) -> tuple[str, str]:
 class Screen:
     """The space for a command's output. With ``unlimited``, nothing is cut."""
 
-    width: int = field(default_factory=lambda: min(terminal_width(), _MAX_WIDTH))
+    width: int = field(default_factory=lambda: min(terminal_width(STANDARD_WIDTH), _MAX_WIDTH))
     unlimited: bool = False
 
     def room_after(self, *blocks: Sequence[str]) -> int | None:
@@ -90,7 +90,7 @@ class Screen:
 
     def height(self, lines: Iterable[str]) -> int:
         """Return how many lines of the screen the text takes, including lines that the terminal wraps."""
-        return sum(max(1, -(-len(line) // self.width)) for line in lines)
+        return sum(max(1, -(-width_of(line) // self.width)) for line in lines)
 
     def fits(self, lines: Sequence[str]) -> bool:
         """Return whether no line is wider than the screen."""
@@ -178,7 +178,7 @@ class Table(NamedTuple):
 
 
 class Items(NamedTuple):
-    """A list of sentences, of which the last may be left out. ``noun`` names one of them."""
+    """A list of sentences, of which the last may be left out. ``noun`` names one, or is "" for an aside."""
 
     noun: str
     rows: Sequence[str]
@@ -190,6 +190,8 @@ class Items(NamedTuple):
 
 Block: TypeAlias = str | Table | Items
 """A string is a paragraph that is always shown."""
+GAP: Final = Items("", [""], wanted=SCREEN_HEIGHT)
+"""An empty line between two topics, which gives way only to required and urgent rows."""
 
 
 def narrow_table_lines(table: Table, screen: Screen) -> list[str]:
@@ -200,7 +202,7 @@ def narrow_table_lines(table: Table, screen: Screen) -> list[str]:
         column = table.header.index("NODE")
         for row in rows:
             row[column] = short_node_name(row[column])
-    return table_lines(table.header, rows, screen.width)
+    return table_lines(table.header, rows, None if screen.unlimited else screen.width)
 
 
 def screen_lines(blocks: Sequence[Block], screen: Screen | None = None) -> list[str]:
@@ -210,6 +212,8 @@ def screen_lines(blocks: Sequence[Block], screen: Screen | None = None) -> list[
     for block in blocks:
         if isinstance(block, str):
             lines += screen.wrap(block)
+        elif block == GAP:
+            lines += [""] if lines and lines[-1] else []
         elif isinstance(block, Items):
             for row in block.rows:
                 lines += screen.wrap(row, rest="  ")
@@ -256,7 +260,7 @@ def _round(block: Table | Items, row: int) -> int:
 def _cut(screen: Screen, blocks: Sequence[Block], shown: dict[int, int]) -> list[Block]:
     kept: list[Block] = []
     omitted: dict[str, int] = {}
-    columns = 0
+    lacks_columns = False
     for n, block in enumerate(blocks):
         if isinstance(block, str):
             kept.append(block)
@@ -264,11 +268,14 @@ def _cut(screen: Screen, blocks: Sequence[Block], shown: dict[int, int]) -> list
         if isinstance(block, Table):
             whole = block._replace(rows=block.rows[: shown[n]])
             table = min(whole.ever_narrower(), key=lambda t: len(narrow_table_lines(t, screen)))
-            columns += len(block.header) - len(table.header)
+            lacks_columns |= len(table.header) < len(block.header)
             kept.append(table)
         else:
-            kept.append(Items(block.noun, block.rows[: shown[n]]))
-        omitted[block.noun] = omitted.get(block.noun, 0) + len(block.rows) - shown[n]
-    omitted["column"] = columns
-    counts = [counted(count, noun) for noun, count in omitted.items() if count]
-    return [*kept, f"Not shown: {', '.join(counts)}. Add --all to see them."] if counts else kept
+            kept.append(block._replace(rows=block.rows[: shown[n]]))
+        if block.noun:
+            omitted[block.noun] = omitted.get(block.noun, 0) + len(block.rows) - shown[n]
+    counts = [counted(count, f"more {noun}") for noun, count in omitted.items() if count]
+    rest = counts[:1] + ["other details" if counts else "every column"] * (
+        lacks_columns or len(counts) > 1
+    )
+    return [*kept, f"Add --all to see {' and '.join(rest)}."] if rest else kept

@@ -26,7 +26,7 @@ def markdown_text(blocks: Sequence[Block]) -> str:
         if isinstance(block, str):
             parts.append(_inline(block) if parts else f"**{_inline(block)}**")
         elif isinstance(block, Items):
-            parts.append("\n".join(f"- {_inline(row)}" for row in block.rows))
+            parts.append("\n".join(f"- {_inline(row)}" for row in block.rows if row))
         elif block.rows:
             rows = [list(map(_inert, row)) for row in block.rows]
             lines = narrow_table_lines(block._replace(rows=rows), SCREEN)

@@ -219,17 +219,13 @@ def status_text(
 
 
 def _drift_lines(drift: Sequence[DriftOutlook]) -> list[str]:
-    """Return the findings about one NodePool's drift, or a summary for several NodePools."""
-    found = [(each.pool.name, finding) for each in drift for finding in each.findings()]
-    if len(drift) == 1 and found:
-        texts = [finding.message for _, finding in found]
-    else:
-        texts = [drift_outlook.headline(drift), drift_outlook.advice(drift)]
-        texts += (
-            f"NodePool {pool}: {finding.message}"
-            for pool, finding in found
-            if finding.code is ObjectCode.DISRUPTION_BUDGET_INVALID
-        )
+    texts = [drift_outlook.headline(drift), drift_outlook.advice(drift)]
+    texts += (
+        f"NodePool {each.pool.name}: {finding.message}"
+        for each in drift
+        for finding in each.findings()
+        if finding.code is ObjectCode.DISRUPTION_BUDGET_INVALID
+    )
     lines = [line for text in texts if text for line in _wrap_text(text, "")]
     return [*lines, ""] if lines else []
 

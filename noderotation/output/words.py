@@ -211,6 +211,12 @@ def verdict(plan: Plan) -> str:
     return f"{subject} halted. {_deadline_verdict(plan)}"
 
 
+def not_counting(expiries: list[int]) -> str:
+    """Return the end of a verdict, given the number of expiries in each NodePool without a policy."""
+    count = "1 expiry" if sum(expiries) == 1 else f"{sum(expiries):,} expiries"
+    return f", not counting {count} in {counted(len(expiries), 'NodePool')} without a policy"
+
+
 def _deadline_verdict(plan: Plan) -> str:
     """Return one sentence that says whether any node in the forecast will expire before it is rotated."""
     if not plan.lives:

@@ -71,6 +71,7 @@ def render_html(report: Report, *, live: bool = False) -> str:
         measures=measure_rows(report.comparison),
         worst=next(harms_of(report), None),
         drift=f"{drift_outlook.headline(report.drift)} {drift_outlook.advice(report.drift)}".strip(),
+        baseline=drift_outlook.baseline_caveat(report.drift),
         groups=group_by_cause(report, pools),
         id_of=_id_of,
         rows=_row_ids(pools),

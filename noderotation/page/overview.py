@@ -150,9 +150,7 @@ def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:
         return level, f"With Karpenter alone, {nodes} will {verb} in the next {span}{by_day}"
     sentence = words.verdict(report.plan)
     if unselected:
-        nodes = counted(sum(len(row.expiries) for row in unselected), "node")
-        pools = counted(len(unselected), "NodePool")
-        sentence += f", not counting {nodes} in {pools} without a policy"
+        sentence += words.not_counting([len(row.expiries) for row in unselected])
     return level, sentence
 
 

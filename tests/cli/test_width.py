@@ -56,6 +56,28 @@ def test_a_shell_reads_a_wrapped_command_as_before(line: str) -> None:
     assert shlex.split(joined) == shlex.split(COMMAND)
 
 
+def test_a_pipe_gets_whole_records_but_a_screen_of_80_columns(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    lists = ("plan --all", "check", "status")
+    wide = [run(words, *CLUSTER, policy()).stdout for words in lists]
+    monkeypatch.delenv("COLUMNS")
+    assert [run(words, *CLUSTER, policy()).stdout for words in lists] == wide
+    assert max(map(len, run("plan", *CLUSTER, policy()).stdout.splitlines())) <= 80
+
+
+@pytest.mark.parametrize("words", ["plan --pool nowhere", "plan --for soon"])
+def test_an_error_is_wrapped(words: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "50")
+    result = run(words, *CLUSTER)
+    assert (result.exit_code, "Error: " in result.stderr) == (2, True)
+    assert max(map(len, result.stderr.splitlines())) <= 50
+
+
+def test_japanese_characters_take_two_columns() -> None:
+    assert list(fit_lines(["年" * 15], 20)) == ["年" * 9, "  " + "年" * 6]
+
+
 def test_a_short_command_and_a_long_name_stay_whole() -> None:
     lines = fit_lines([f"noderotation has halted. Run `noderotation resume api` on {NODE} now"], 30)
     assert list(lines) == [

@@ -136,7 +136,7 @@ def test_long_names_cost_a_column_instead_of_the_workloads_that_go_down() -> Non
     ]
     short, full = (run(f"plan {flag}", *objects).output for flag in ("", "--all"))
     assert max(map(len, short.splitlines())) <= 100
-    assert ("ReplicaSet shop/app" in short, "1 column. Add --all" in short) == (True, True)
+    assert ("ReplicaSet shop/app" in short, "Add --all to see" in short) == (True, True)
     assert ("FIRST DRAIN" in short, "FIRST DRAIN" in full) == (False, True)
 
 

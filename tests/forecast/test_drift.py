@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
+from hooks import names
 from simulator.cluster.karpenter.disruption.budgets import allowed
 from tests.forecast.dumps import (
     KEPT,
@@ -168,15 +169,53 @@ def test_each_command_says_who_replaces_drifted_nodes(command: str) -> None:
     for part in ("3 of 4 nodes are Drifted", "at any hour", "rotateDrifted: true", BUDGET):
         assert part in text
     held = said(command, policy(), pool(disruption=NO_DRIFT), *THREE)
-    assert "A disruption budget keeps" in held
-    assert "set rotateDrifted: true in the RotationPolicy." in held
+    assert "Disruption budgets stop Karpenter from replacing them" in held
+    assert "set rotateDrifted: true in RotationPolicy nightly." in held
     settled = said(command, policy(rotateDrifted=True), pool(disruption=NO_DRIFT), *THREE)
     assert "To replace Drifted nodes" not in settled
 
 
+@pytest.mark.parametrize("flags", ["", "--all", "--output html", "--output markdown"])
+def test_the_comparison_says_when_its_baseline_blocks_drift(flags: str) -> None:
+    world, caveat = (policy(rotateDrifted=True), *THREE), "includes your disruption budgets"
+    assert caveat in said(f"plan {flags}", pool(disruption=NO_DRIFT), *world)
+    assert caveat not in said(f"plan {flags}", pool(), *world)
+
+
+@pytest.mark.parametrize(
+    ("command", "fate"), [("plan", "rotates them within 3h5m"), ("status", "has queued them")]
+)
+def test_a_request_and_a_suspension_change_who_replaces_the_nodes(command: str, fate: str) -> None:
+    held = pool(disruption=NO_DRIFT)
+    held["metadata"]["annotations"] = {names.DUE_BEFORE: NOW.isoformat()}
+    text = said(command, policy(), held, *THREE)
+    assert (fate in text, "rotateDrifted" in text) == (True, False)
+    assert "Neither Karpenter nor noderotation" in said(command, policy(suspend=True), held, *THREE)
+
+
+@pytest.mark.parametrize(("length", "is_advised"), [("23h", False), ("22h", True)])
+def test_a_budget_that_follows_the_windows_needs_no_advice(length: str, is_advised: bool) -> None:
+    text = said("check", policy(), budgets(pause("0 3 * * *", length)), *THREE)
+    assert ("rotateDrifted" in text) is is_advised
+
+
+@pytest.mark.parametrize(("days", "has_gap"), [("*", False), ("0-5", True)])
+def test_pauses_without_a_gap_become_one_block(days: str, has_gap: bool) -> None:
+    written = budgets(pause("0 * * * *", "30m"), pause(f"30 * * * {days}", "30m"))
+    assert drift_budgets_of(parse_disruption(written)).has_pauses is has_gap
+
+
+def test_a_narrow_screen_keeps_the_drift_below_the_worst_finding(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("COLUMNS", "40")
+    text = said("plan", policy(), pool(), *THREE, *PODS)
+    assert text.index("Worst finding") < text.index("3 of 3 nodes are Drifted")
+
+
 def test_a_short_forecast_does_not_call_waiting_nodes_blocked() -> None:
     text = said("plan --for 10m", pool(), *THREE)
-    assert "replaces 3 of them at any hour, starting now. That takes more than 15m. To" in text
+    assert "replace them at any hour, 1 at a time, and needs more than 15m. To" in text
 
 
 def test_the_answers_about_a_node_and_a_workload() -> None:

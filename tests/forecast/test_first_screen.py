@@ -189,8 +189,28 @@ def test_an_endless_drain_and_a_failed_attempt_cost_node_time() -> None:
     assert sides("extraNodeSeconds", policy(), pool(), node("a", "44h"), flags=failing) == (0, 901)
 
 
+def test_the_change_is_the_difference_of_the_numbers_shown() -> None:
+    text = screen("plan --for 3d --provisioning 10m", policy(), pool(), node("a", "44h"))
+    assert "0.17 0.33 +0.16 worse" in text
+
+
+def test_a_node_that_no_pod_leaves_has_no_successor_to_count() -> None:
+    world = policy(), pool(), node("a", "30h", grace=None), pod("a", "a"), budget("a")
+    text = screen("plan --for 30d", *world)
+    assert ("better" in text, "has 0 rotations and 1 replacement" in text) == (False, True)
+
+
+def test_the_screen_counts_the_expiries_in_an_exclusion() -> None:
+    sale = {"start": "2026-11-02T00:00:00Z", "end": "2026-11-06T00:00:00Z", "reason": "Sale"}
+    world = policy(exclusions=[sale]), pool(), node("a", "30h"), node("b", "300h")
+    assert '1 node in NodePool api will expire during the exclusion "Sale".' in screen(
+        "plan", *world
+    )
+    assert "raise --for" in screen("plan --for 1d", *world)
+
+
 def test_policies_that_select_nothing_are_pointed_out() -> None:
     other = policy(nodePoolSelector={"matchLabels": {"other": "yes"}})
     assert screen("plan", other, pool(), node("a", "30h")).startswith(
-        "Your RotationPolicies select no"
+        "RotationPolicy nightly selects other=yes, but no NodePool"
     )

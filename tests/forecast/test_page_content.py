@@ -60,7 +60,7 @@ def test_the_verdict_does_not_hide_the_pools_that_no_policy_selects() -> None:
         *(pool("web"), node("b", "10h", of="web")),
     )
     assert texts(VERDICT, *world) == [
-        "No node will expire in the next 3d, not counting 1 node in 1 NodePool without a policy"
+        "No node will expire in the next 3d, not counting 1 expiry in 1 NodePool without a policy"
     ]
     web, api = texts(POOL_ROWS, *world)
     assert "no policy 1 1 will expire 1 in working hours" in web

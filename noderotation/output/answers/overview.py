@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from forecast import drift_outlook
 from forecast.model.comparison import downtime_of
+from forecast.model.plan import PoolPlan
 from forecast.report import Report
 from forecast.selection import narrow, select
-from forecast.wording import counted, roughly
+from forecast.wording import counted, named, roughly
+from hooks.rotation.model.codes import ObjectCode
+from hooks.rotation.model.policy import Exclusion
+from hooks.rotation.model.selectors import format_selector
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences
 from noderotation.output.comparison import cost_sentence, hours_sentence, measures_table
 from noderotation.output.harms import harms_of
-from noderotation.output.layout import Block, Items, Table
+from noderotation.output.layout import GAP, Block, Items, Table
 
 
 def alone_headline(report: Report, place: str = "") -> str:
@@ -47,12 +52,13 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     side = report.comparison.expected
     place = "" if pool is None else f" of NodePool {pool}"
     if report.has_policy and pool is None:
-        yield "Your RotationPolicies select no NodePool. Check their nodePoolSelector."
+        yield _why_unselected(report)
     yield alone_headline(report, place)
     if side.drains:
         yield cost_sentence(report.comparison)
     yield from _findings(report)
-    if pool is None:
+    # Beside the drift, too few NodePools would fit to give a true picture.
+    if pool is None and (complete or not any(each.drifted for each in report.drift)):
         yield _pool_table(report)
     outages = [
         (
@@ -75,19 +81,31 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
         )
         for drain in side.drains
     ]
-    yield Table("node", ("NODECLAIM", "NODE", "DRAINED", ""), drains, wanted=2)
+    yield Table("drain", ("NODECLAIM", "NODE", "DRAINED", ""), drains, wanted=2)
     yield from _remarks(report, complete=complete)
     if side.drains:
-        yield Items("note", [hours_sentence(report.comparison)], wanted=4)
-    yield (
-        "No RotationPolicy applies. `noderotation suggest` writes one that moves drains into maintenance"
-        " windows. With a policy, `plan` shows the benefit and the cost."
+        yield Items("", [hours_sentence(report.comparison)], wanted=4)
+    yield GAP
+    if pool is not None or not report.has_policy:
+        yield (
+            "No RotationPolicy applies. Run `noderotation suggest` to get one, and to see"
+            " noderotation's cost and benefit."
+        )
+
+
+def _why_unselected(report: Report) -> str:
+    policy = report.fleet.policies[0]
+    if policy.selector is None or not report.alone.pools:
+        return "Your RotationPolicies select no NodePool."
+    return (
+        f"RotationPolicy {policy.name} selects {format_selector(policy.selector)}, but no NodePool has"
+        " such labels. Label a NodePool, or change the nodePoolSelector."
     )
 
 
 def _pool_table(report: Report) -> Table:
     rows = []
-    for each in report.alone.pools:
+    for each in sorted(report.alone.pools, key=lambda e: -len(report.fleet.claims_of(e.pool.name))):
         measures = report.comparison.expected.pools[each.pool.name]
         numbers = (
             len(report.fleet.claims_of(each.pool.name)),
@@ -115,10 +133,12 @@ def _pool_table(report: Report) -> Table:
 def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:
     """Yield the summary of the plan for one NodePool, or for all NodePools."""
     yield _planned_headline(report, pool)
+    yield Items("finding", list(_exclusions(report)), wanted=4, is_urgent=True)
     yield from _findings(report)
     yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
     yield measures_table(report.comparison, complete=complete)
-    yield Items("note", [hours_sentence(report.comparison)], wanted=4)
+    yield from filter(None, [drift_outlook.baseline_caveat(report.drift)])
+    yield Items("", [hours_sentence(report.comparison)], wanted=4)
     if pool is not None or complete:
         tonight = select(report, pool, None, None, next_window=True)
         yield Items("window", list(window_sentences(narrow(report, tonight), tonight)), wanted=3)
@@ -129,45 +149,72 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
         yield parts.node_table(report, words.worst_first(lives), wanted=3)
     yield from _remarks(report, complete=complete)
     if pool is None and not complete:
-        yield Items(
-            "hint", ["For details, add --next-window, --pool, --node, --workload or --all."]
-        )
+        yield Items("", ["For details, add --next-window, --pool, --node, --workload or --all."])
 
 
 def _planned_headline(report: Report, pool: str | None) -> str:
-    plan = report.plan
-    names = [each.pool.name for each in plan.pools]
-    rotations = counted(sum(life.rotation is not None for life in plan.lives), "rotation")
-    nodes = counted(sum(len(report.fleet.claims_of(name)) for name in names), "node")
-    place = counted(len(names), "NodePool") if pool is None else f"NodePool {pool}"
-    others = [
-        m.expired for name, m in report.comparison.expected.pools.items() if name not in names
-    ]
-    verdict = words.verdict(plan)
-    if any(others):
-        verdict += (
-            f", not counting {counted(sum(others), 'node')} in {counted(len(others), 'NodePool')}"
-            " without a policy"
-        )
+    side, names = report.comparison.expected, {each.pool.name for each in report.plan.pools}
+    others = [measures.expired for name, measures in side.pools.items() if name not in names]
+    verdict = words.verdict(report.plan) + (words.not_counting(others) if any(others) else "")
+    nodes = counted(sum(len(report.fleet.claims_of(name)) for name in side.pools), "node")
+    place = "" if pool is None else f" of NodePool {pool}"
+    rotations = sum(drain.life.rotation is not None for drain in side.drains)
+    work = counted(rotations, "rotation")
+    if rest := side.total.drained - rotations:
+        work += f" and {counted(rest, 'replacement')} by Karpenter"
     return (
-        f"{verdict}. For the {nodes} of {place}, the plan has {rotations} in the"
-        f" {roughly(plan.assumed.span)} from {parts.when(report, plan.now)}."
+        f"{verdict}. For the {nodes}{place}, the plan has {work} in the"
+        f" {roughly(report.alone.assumed.span)} from {parts.when(report, report.plan.now)}."
     )
 
 
+def _exclusions(report: Report) -> Iterator[str]:
+    """Yield how many nodes expire during each exclusion within the plan, the highest number first."""
+    plan = report.plan
+    pools: dict[Exclusion, list[PoolPlan]] = {}
+    for each in plan.pools:
+        for exclusion in each.policy.exclusions if each.policy else ():
+            if plan.now < exclusion.end and exclusion.start < plan.until:
+                pools.setdefault(exclusion, []).append(each)
+
+    def expiries(period: Exclusion) -> int:
+        times = (life.deadline for each in pools[period] for life in each.lives if life.missed)
+        return sum(period.start <= at < period.end for at in times if at)
+
+    for period in sorted(pools, key=expiries, reverse=True):
+        nodes = counted(count, "node") if (count := expiries(period)) else "No node"
+        place = named("NodePool", (each.pool.name for each in pools[period]))
+        title = (
+            f'"{period.reason.strip()}"'
+            if period.reason
+            else f"from {parts.when(report, period.start)}"
+        )
+        limit = " The plan ends before the exclusion does, so raise --for." * (
+            period.end > plan.until
+        )
+        yield f"{nodes} in {place} will expire during the exclusion {title}.{limit}"
+
+
 def _findings(report: Report) -> Iterator[Block]:
-    """Yield the drift and the worst finding, and then as many other findings as fit."""
-    for text in (drift_outlook.headline(report.drift), drift_outlook.advice(report.drift)):
-        yield Items("finding", [text] if text else [], wanted=3, is_urgent=True)
-    harms = harms_of(report)
+    """Yield the worst finding, as many other findings as fit, and the drift."""
+    # If no policy applies at all, the first line says so.
+    harms = (e for e in harms_of(report) if report.plan.pools or e.code != ObjectCode.POLICY_UNUSED)
     if worst := next(harms, None):
+        yield GAP
         yield Items("finding", [f"Worst finding ({worst.code}): {worst.message}"], required=1)
-        yield Items("hint", [worst.advice] if worst.advice else [], wanted=2, is_urgent=True)
+        yield Items("", [worst.advice] if worst.advice else [], wanted=3, is_urgent=True)
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
+    if drift := drift_outlook.headline(report.drift):
+        yield GAP
+        yield Items("finding", [drift], required=1)
+        if advice := drift_outlook.advice(report.drift):
+            yield Items("finding", [advice], wanted=3, is_urgent=True)
 
 
 def _remarks(report: Report, *, complete: bool) -> list[Block]:
     if not complete:
-        return parts.note_lists(report, wanted=2)
+        # The headline already says that NodePools have no policy, if that lets a node expire.
+        notes = [note for note in report.notes if note.topic != "no policy"]
+        return parts.note_lists(replace(report, notes=notes), wanted=2)
     details = parts.remarks(report, complete=True, settings=True)
     return [parts.fatal_findings(report), parts.late_nodes(report), *details]
