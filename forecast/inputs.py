@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
-from typing import Literal
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Literal
 
 from typing_extensions import override
 
@@ -56,6 +56,8 @@ class Inputs:
     """The ``spec.disruption`` of each NodePool, in the order of ``pools``."""
     policy_warnings: tuple[tuple[str, Finding], ...] = ()
     """The problems found in RotationPolicy manifests, as pairs of the policy's name and a finding."""
+    policy_manifests: tuple[Mapping[str, Any], ...] = ()
+    """The RotationPolicies as they were read, with the parts that have no effect on rotations."""
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from forecast.model.alone import build_alone
+from forecast.model.comparison import Comparison, compare
 from forecast.model.fleet import Fleet
-from forecast.model.plan import initial_states_of
+from forecast.model.plan import Plan, PoolPlan, initial_states_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.suggest.needs import Needs, Request
 from forecast.suggest.runs import SHORTEST_SPAN, Forecaster, plan_runs
-from forecast.wording import counted
-from hooks.rotation.model.durations import format_human_duration
+from forecast.wording import counted, local
+from hooks.rotation.model.policy import Policy
 from hooks.values import value_class
 
 
@@ -26,25 +28,17 @@ class PoolForecast:
     span: timedelta
     linked: frozenset[str] = frozenset()
     """The NodePools whose rotations can delay those of this one."""
+    policy: Policy | None = None
 
-    def expiries(self, span: timedelta) -> int:
-        """Return how many nodes expire within ``span``."""
-        return sum(n.missed and (n.deadline or self.now) < self.now + span for n in self.nodes)
-
-    @property
-    def is_fine(self) -> bool:
-        """Whether every node is rotated in time and without force."""
-        return not any(n.cause or (n.rotation and n.rotation.last_chance) for n in self.nodes)
+    def expiries(self, span: timedelta) -> list[datetime]:
+        """Return the times within ``span`` at which nodes expire, in order."""
+        times = (max(n.deadline or self.now, self.now) for n in self.nodes if n.missed)
+        return sorted(time for time in times if time < self.now + span)
 
     @property
-    def drift_ends(self) -> list[datetime]:
-        """When each drifted node is replaced, apart from those that expire or stay."""
-        return [n.turn for n in self.nodes if n.claim.drifted and n.turn and not n.missed]
-
-    @property
-    def still_drifted(self) -> int:
-        """The number of drifted nodes that outlast the forecast."""
-        return sum(node.claim.drifted and node.turn is None for node in self.nodes)
+    def drifted_replaced(self) -> int:
+        """The number of drifted nodes that are replaced before they expire."""
+        return sum(bool(n.rotation or n.drift) for n in self.nodes if n.claim.drifted)
 
 
 def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, PoolForecast]:
@@ -55,25 +49,37 @@ def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, P
     forecasts: dict[str, PoolForecast] = {}
     for run in runs:
         names = frozenset(state.obs.pool.name for state in run.states)
-        for name in names:
+        for state in run.states:
+            name, policy = state.obs.pool.name, state.governance.policy
             linked = forecasts[name].linked if name in forecasts else names
-            forecasts[name] = PoolForecast(now, nodes[name], run.span, linked)
+            forecasts[name] = PoolForecast(now, nodes[name], run.span, linked, policy)
     return forecasts
 
 
-def with_karpenter_alone(
-    before: Mapping[str, PoolForecast],
-    after: Mapping[str, PoolForecast],
-    fleet: Fleet,
-    request: Request,
-) -> dict[str, PoolForecast]:
-    """Return ``before``, and what Karpenter does today in each NodePool that only ``after`` has."""
-    forecasts = dict(before)
-    for name in after.keys() - before.keys():
-        only, new = replace(fleet, node_pools={name: fleet.node_pools[name]}), after[name]
-        plan = build_alone(only, new.now, replace(request.assumed, span=new.span))
-        forecasts[name] = PoolForecast(new.now, list(plan.lives), plan.assumed.span)
-    return forecasts
+def forecast_alone(fleet: Fleet, pool: str, now: datetime, assumed: Assumptions) -> PoolForecast:
+    """Return what Karpenter does in a NodePool that has no valid policy."""
+    plan = build_alone(replace(fleet, node_pools={pool: fleet.node_pools[pool]}), now, assumed)
+    return PoolForecast(now, list(plan.lives), plan.assumed.span)
+
+
+def compare_with_today(
+    fleet: Fleet, alone: Plan, today: Mapping[str, PoolForecast], after: Mapping[str, PoolForecast]
+) -> Comparison:
+    """Return the comparison of ``noderotation plan``, with the unchanged cluster as its side ``alone``."""
+
+    def measured(forecasts: Mapping[str, PoolForecast], zone: str | None) -> Comparison:
+        pools = [
+            PoolPlan(fleet.node_pools[name], each.policy, each.nodes, (), (), ())
+            for name, each in sorted(forecasts.items())
+        ]
+        plan = replace(alone, pools=pools, assumed=replace(alone.assumed, working_zone=zone))
+        policies = tuple(each.policy for each in pools if each.policy)
+        return compare(replace(fleet, policies=policies), plan, alone)
+
+    result = measured(after, None)
+    if today or fleet.graceful_drain:
+        return result._replace(alone=measured(today, result.hours.timezone).expected)
+    return result
 
 
 def withdrawals(
@@ -92,25 +98,23 @@ def withdrawals(
             yield name, harm
         elif suspects and not any(each.pool.name in harms for each in suspects):
             # The NodePool waits for the rotations of another one. The one that gains the least gives way.
-            names = [e.pool.name for e in [e for e in suspects if e.takes_over_drift] or suspects]
+            names = [e.pool.name for e in [e for e in suspects if e.adds_drift] or suspects]
             other = min(names, key=lambda other: _gain(before[other], after[other]))
-            yield other, f"{harm} in {name}, which shares workloads with it"
+            yield other, f"{harm} in NodePool {name}, which runs the same workloads"
 
 
 def _gain(before: PoolForecast, after: PoolForecast) -> int:
     span = min(before.span, after.span)
-    return before.expiries(span) - after.expiries(span)
+    return len(before.expiries(span)) - len(after.expiries(span))
 
 
 def _harm(needs: Needs, before: PoolForecast, after: PoolForecast) -> str:
-    longest = min(before.span, after.span)
-    # The user may compare the policies with `noderotation plan`, over its shorter default period.
-    shorter = (SHORTEST_SPAN, Assumptions().span) if needs.current else ()
-    for span in (longest, *(each for each in shorter if each < longest)):
-        old, new = before.expiries(span), after.expiries(span)
-        if new > old:
-            period = format_human_duration(span)
-            return f"{counted(new, 'node')} instead of {old} would expire within {period}"
-    if needs.takes_over_drift and after.still_drifted > before.still_drifted:
-        return f"{counted(after.still_drifted, 'node')} would stay drifted"
+    """Return a clause if, at any time, more nodes have expired than without the changes."""
+    span = min(before.span, after.span)
+    old, new = before.expiries(span), after.expiries(span)
+    for time in new:
+        if (more := bisect_right(new, time) - bisect_right(old, time)) > 0:
+            return f"{counted(more, 'more node')} would expire by {local(time, UTC)}"
+    if needs.adds_drift and (more := before.drifted_replaced - after.drifted_replaced) > 0:
+        return f"{counted(more, 'more node')} would stay Drifted"
     return ""

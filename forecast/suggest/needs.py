@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from fractions import Fraction
@@ -14,7 +14,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
 from forecast.model.policy_changes import own_recreate_policy
-from forecast.model.simulated_node import Assumptions
+from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
@@ -24,6 +24,7 @@ from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.unrotatable import could_surge
+from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.successor.nodepool_limits import (
     instance_capacity,
     limits_blocking_successor,
@@ -75,8 +76,10 @@ class Needs:
     """The settings for the NodePool, under the name and the selector of its current policy."""
     job_time: timedelta = ZERO
     """The expected duration of the longest Job for which the policy is to close nodes ahead."""
-    drifted: int = 0
-    """The number of nodes that Karpenter has marked as Drifted."""
+    adds_drift: bool = False
+    """Whether the changes make noderotation rotate the Drifted nodes."""
+    outside_windows: int = 0
+    """The number of Drifted nodes that Karpenter replaces outside the windows if nothing is changed."""
     left_out: Literal["skipped", "builtIn", "shortLived", "worse"] | None = None
     """Why the NodePool stays as it is, with its current policy or without one."""
     harm: str = ""
@@ -106,14 +109,14 @@ class Needs:
 
     def withdrawn(self, harm: str) -> Needs:
         """Return the needs without the handling of drift, or else without any change."""
-        if self.policy is None or not self.takes_over_drift:
+        if self.policy is None or not self.adds_drift:
             kept = replace(self, changed=self.pool, policy=self.current, job_time=ZERO)
             return replace(kept, left_out="worse", harm=harm)
         policy = replace(
             self.policy, rotate_drifted=(self.current or DEFAULT_POLICY).rotate_drifted
         )
-        pool = replace(self.changed, drift_is_held=False)
-        return replace(self, policy=policy, changed=pool, drift_harm=harm)
+        pool = replace(self.changed, drift_is_held=self.pool.drift_is_held)
+        return replace(self, policy=policy, changed=pool, adds_drift=False, drift_harm=harm)
 
 
 def is_suggested(name: str) -> bool:
@@ -121,15 +124,16 @@ def is_suggested(name: str) -> bool:
     return _OWN_NAME.fullmatch(name) is not None
 
 
-def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime, *, is_fine: bool) -> Needs:
+def needs_of(
+    fleet: Fleet, pool: Pool, request: Request, now: datetime, today: Sequence[SimulatedNode]
+) -> Needs:
     """Return the mildest policy for the NodePool, and the NodePool as that policy needs it to be.
 
-    ``is_fine`` says that the NodePool's current policy rotates all nodes in time and without force.
+    ``today`` is the forecast of the NodePool's nodes if nothing is changed.
     """
     governance = resolve_governance(fleet.policies, pool.labels)
     current, obs = governance.policy, without_surge_usage(fleet.observation(pool, now))
-    drifted = sum(claim.drifted and not claim.deleting for claim in obs.claims)
-    as_is = Needs(pool, governance, pool, current, drifted=drifted)
+    as_is = Needs(pool, governance, pool, current)
     if not request.includes(pool.name):
         return replace(as_is, left_out="skipped")
     if pool.built_in:
@@ -145,8 +149,14 @@ def needs_of(fleet: Fleet, pool: Pool, request: Request, now: datetime, *, is_fi
     changed = replace(pool, limits={**pool.limits, **limits})
     is_active = not (fleet.suspended or policy.suspend or policy.dry_run)
     has_room = len(disruption_of(fleet, pool.name).budgets) < MAX_BUDGETS
-    if drifted and is_active and has_room and not pool.drift_is_held:
+    outside = sum(not open_occurrence(policy.windows, n.drift.start) for n in today if n.drift)
+    is_stuck = (
+        pool.drift_is_held and not policy.rotate_drifted and any(n.claim.drifted for n in today)
+    )
+    if is_active and (is_stuck or (outside and has_room)):
         policy, changed = replace(policy, rotate_drifted=True), replace(changed, drift_is_held=True)
+        as_is = replace(as_is, adds_drift=True, outside_windows=outside)
+    is_fine = current and not any(n.cause or (n.rotation and n.rotation.last_chance) for n in today)
     keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS
     job_time = ZERO if keeps_jobs else longest_protected_job(fleet, obs)
     return replace(as_is, changed=changed, policy=policy, job_time=job_time)

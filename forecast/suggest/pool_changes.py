@@ -12,6 +12,7 @@ from typing import Final
 from forecast.model.fleet import Fleet
 from forecast.suggest.needs import GIB, Needs, disruption_of
 from forecast.suggest.selectors import POLICY_LABEL
+from forecast.wording import counted
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.quantity import format_quantity
@@ -26,7 +27,7 @@ class PoolChange:
     """One change to some NodePools."""
 
     purpose: str
-    """A phrase that says why, and that can follow "Required" or "Optional"."""
+    """A phrase that says why, and that can follow "Run this"."""
     patch: Mapping[str, object]
     """The change as a JSON merge patch."""
     pools: tuple[str, ...] = ()
@@ -58,8 +59,9 @@ def pool_changes(needs: Sequence[Needs], changed: Fleet) -> list[PoolChange]:
     The changes are in the order in which to make them. A label comes after the change that it relies on.
     """
     alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
+    outside = sum(each.outside_windows for each in needs if each.takes_over_drift)
     for each in (each for each in needs if not each.left_out):
-        for change in _changes_of(each, changed):
+        for change in _changes_of(each, changed, outside):
             alike[change.command].append((change, each.pool.name))
     merged = [replace(same[0][0], pools=tuple(name for _, name in same)) for same in alike.values()]
     return sorted(
@@ -67,12 +69,15 @@ def pool_changes(needs: Sequence[Needs], changed: Fleet) -> list[PoolChange]:
     )
 
 
-def _changes_of(needs: Needs, changed: Fleet) -> Iterator[PoolChange]:
+def _changes_of(needs: Needs, changed: Fleet, outside: int) -> Iterator[PoolChange]:
     old, new = needs.pool, changed.node_pools[needs.pool.name]
     if needs.takes_over_drift:
         # A merge patch replaces the whole list.
         budgets = list(disruption_of(changed, new.name).budgets)
-        purpose = "so that Karpenter leaves drifted nodes to noderotation"
+        purpose = (
+            f"so that Karpenter does not replace {counted(outside, 'Drifted node')} outside the"
+            " maintenance windows"
+        )
         yield PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
     limits = {
         name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
@@ -80,11 +85,13 @@ def _changes_of(needs: Needs, changed: Fleet) -> Iterator[PoolChange]:
         if amount != old.limits[name]
     }
     if limits:
-        yield PoolChange("so that the limits allow a new node", {"spec": {"limits": limits}})
+        yield PoolChange(
+            "so that the NodePool's limits allow a new node", {"spec": {"limits": limits}}
+        )
     value = new.labels.get(POLICY_LABEL)
     if value != old.labels.get(POLICY_LABEL):
         yield PoolChange(
-            "so that the right policy selects the NodePool",
+            "so that the right RotationPolicy selects the NodePool",
             {"metadata": {"labels": {POLICY_LABEL: value}}},
             label=f"{POLICY_LABEL}={value}",
         )

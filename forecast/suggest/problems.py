@@ -19,7 +19,7 @@ from hooks.values import value_class
 
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
-MORE_HOURS: Final = "More hours may save more nodes. Try other --days, --start and --end."
+MORE_HOURS: Final = "To rotate more nodes in time, allow more hours with --days, --start and --end."
 _TIMING: Final = SHORT_OF_TIME | {causes.ATTEMPTS_FAILED, Reason.JOB_RUNNING}
 
 
@@ -91,8 +91,8 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
         yield Problem("notRotated", pool.name, ObjectCode.BUILT_IN_NODEPOOL, meaning, advice)
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
-        meaning = f"with expireAfter: {life}, nodes would expire between two windows"
-        advice = "Allow more hours, or accept this with --skip-pool."
+        meaning = f"with expireAfter: {life}, nodes would expire between two maintenance windows"
+        advice = "Allow more days with --days, or accept this with --skip-pool."
         yield Problem(outcome, pool.name, Code.A_NON_POSITIVE, meaning, advice)
     elif needs.left_out == "worse" and (is_refused or current is None):
         change = "your flags" if is_refused else "a policy"

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
 from forecast.check_report import PoolSchedule, Row, build_check_report
+from forecast.model.alone import build_alone
+from forecast.model.comparison import Comparison
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING
 from forecast.nodepool_budgets import DRIFT_BUDGET
 from forecast.snapshot import Snapshot
 from forecast.suggest.comparison import (
     PoolForecast,
+    compare_with_today,
+    forecast_alone,
     forecast_pools,
-    with_karpenter_alone,
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
@@ -23,7 +26,7 @@ from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
 from forecast.suggest.tuning import pessimistic, tune
-from forecast.wording import counted, roughly
+from forecast.wording import counted
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.values import value_class
@@ -53,6 +56,11 @@ class Suggestion:
     """Sentences that say who replaces the drifted nodes, and why."""
     is_strengthened: bool
     """Whether a setting was changed for the sake of the pessimistic forecast."""
+    comparison: Comparison
+    """The whole cluster with the policies and the required changes, beside the cluster as it is."""
+    compared_span: timedelta
+    cluster: Snapshot
+    """The cluster as it is."""
 
     @property
     def span(self) -> timedelta:
@@ -79,8 +87,18 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
     """
     fleet, active = cluster.fleet, cluster.as_if_active().fleet
     today = forecast_pools(active, now, request)
-    fine = {name for name, forecast in today.items() if forecast.is_fine}
-    mildest = [needs_of(fleet, p, request, now, is_fine=p.name in fine) for p in fleet.pools()]
+
+    def unchanged(pool: str, span: timedelta) -> PoolForecast:
+        return today.get(pool) or forecast_alone(
+            fleet, pool, now, replace(request.assumed, span=span)
+        )
+
+    mildest = [
+        needs_of(
+            fleet, pool, request, now, unchanged(pool.name, request.span or SHORTEST_SPAN).nodes
+        )
+        for pool in fleet.pools()
+    ]
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:
@@ -90,7 +108,7 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         applied, after = _applied(cluster, needs, drafts), today
         if any(each.is_changed for each in needs):
             after = forecast_pools(applied.as_if_active().fleet, now, request)
-        before = with_karpenter_alone(today, after, fleet, request)
+        before = {name: unchanged(name, each.span) for name, each in after.items()}
         harms = dict(withdrawals(needs, before, after))
         if not harms and active.policies != fleet.policies:
             # The other NodePools must not be worse off while a policy stays suspended, either.
@@ -100,8 +118,9 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
             break
         mildest = [e.withdrawn(harms[e.pool.name]) if e.pool.name in harms else e for e in mildest]
     checked = build_check_report(applied.inputs, now)
-    chosen = [each for each in needs if not each.is_skipped]
     spans = {name: each.span for name, each in after.items() if request.includes(name)}
+    common = min(spans.values(), default=SHORTEST_SPAN)
+    alone = build_alone(active, now, replace(request.assumed, span=common))
     return Suggestion(
         now,
         request,
@@ -121,9 +140,12 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
             ),
         ],
         _savings([each for each in checked.figures if each.pool in spans]),
-        sum(before[name].expiries(span) for name, span in spans.items()),
-        list(_describe_drift([each for each in chosen if each.drifted], after, now)),
+        sum(len(before[name].expiries(span)) for name, span in spans.items()),
+        list(_describe_drift([each for each in needs if each.pool.name in spans], after, now)),
         needs != mildest,
+        compare_with_today(active, alone, today, after),
+        alone.assumed.span,
+        cluster,
     )
 
 
@@ -151,57 +173,51 @@ def _applied(cluster: Snapshot, needs: Sequence[Needs], drafts: Sequence[Draft])
 def _describe_drift(
     needs: Sequence[Needs], after: Mapping[str, PoolForecast], now: datetime
 ) -> Iterator[str]:
-    if taken := {
-        e.pool.name: e.drifted for e in needs if e.takes_over_drift and e.pool.name in after
-    }:
-        ends = [end for name in taken for end in after[name].drift_ends]
-        pace = (
-            f" Rotating {len(ends)} of them takes about {roughly(max(ends) - now)}." if ends else ""
-        )
+    taken = [each for each in needs if each.adds_drift]
+    nodes = [node for each in taken for node in after[each.pool.name].nodes if node.claim.drifted]
+    # A blocked node can take weeks, and has a sentence of its own.
+    if ends := [n.rotation.start for n in nodes if n.rotation and not n.rotation.last_chance]:
+        total = len(nodes)
+        share = "the" if len(ends) == total else f"{len(ends):,} of the"
+        days = counted((max(ends) - now).days + 1, "day")
         yield (
-            f"Karpenter would replace {counted(sum(taken.values()), 'drifted node')} outside your"
-            f" windows. rotateDrifted and the NodePool disruption budget below move that into your"
-            f" windows.{pace}"
+            f"With rotateDrifted: true, noderotation rotates {share} {counted(total, 'Drifted node')}"
+            f" of {named_pools(each.pool.name for each in taken)} within {days}."
         )
-    for each in (each for each in needs if each.policy and not each.takes_over_drift):
-        nodes = f"{counted(each.drifted, 'drifted node')} of {each.pool.name}"
-        if not each.pool.drift_is_held:
-            text = f"Karpenter may replace {nodes} outside your windows."
-            if each.drift_harm and not each.left_out:
-                text += f" If drift waited for your windows (rotateDrifted), {each.drift_harm}."
-            yield text
-        elif each.policy and not each.policy.rotate_drifted:
-            yield (
-                f"A NodePool disruption budget keeps Karpenter from replacing {nodes}. To replace"
-                " drifted nodes in your next windows, set rotateDrifted: true."
-            )
+    for each in (each for each in needs if each.drift_harm and not each.left_out):
+        yield (
+            f"The Drifted nodes of NodePool {each.pool.name} are handled as they are today. If"
+            f" noderotation took them over, {each.drift_harm}."
+        )
 
 
 def _policy_notes(drafts: Sequence[Draft], *, suspended: bool) -> Iterator[str]:
     for draft in (draft for draft in drafts if draft.origin is None):
         for names in sorted({each.governance.names for each in draft.members} - {()}):
             yield (
-                f"Policy {draft.policy.name} overrides the conflicting policies {' and '.join(names)}."
-                " It has the settings of the first valid one, and the exclusions of all."
+                f"RotationPolicy {draft.policy.name} overrides the conflicting policies"
+                f" {' and '.join(names)}. It has the settings of the first valid one, and the"
+                " exclusions of all."
                 if names[1:]
-                else f"Policy {draft.policy.name} overrides the invalid policy {names[0]}, and has none of"
-                f" its windows, exclusions or other settings. To keep them, fix it and run this again."
+                else f"RotationPolicy {draft.policy.name} overrides the invalid policy {names[0]}, and"
+                " has none of its windows, exclusions or other settings. To keep them, fix"
+                f" {names[0]} and run this again."
             )
     if suspended or any(draft.policy.suspend or draft.policy.dry_run for draft in drafts):
-        yield "Your suspension or dry run stays in effect. The test assumes that you end it."
+        yield "Rotations stay suspended or in dry-run mode. The numbers above assume that you turn them on."
     for policy in (
         draft.policy for draft in drafts if draft.policy.recreate and not draft.replaced
     ):
         operators = {each.operator for each in policy.selector.match_expressions}
         if not policy.selector.match_labels and "In" not in operators:
-            yield f"Policy {policy.name} also selects future NodePools without labels."
+            yield f"RotationPolicy {policy.name} also selects future NodePools without labels."
 
 
 def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
     new = [(each, each.policy) for each in needs if each.policy and not each.left_out]
     topics = {
-        "Left out as you asked, and not counted: {}.": [e for e in needs if e.is_skipped],
-        "Nodes of {} never expire, so they are not rotated unless ageThreshold is a duration.": [
+        "As you asked, nothing changes for {}.": [e for e in needs if e.is_skipped],
+        "The nodes of {} never expire. To rotate them by age, set ageThreshold to that age.": [
             e for e, policy in new if e.pool.expire_after is None and policy.age_threshold is None
         ],
         "The spec.limits of {} allow no extra node, so Pods wait for each new node (Recreate). To avoid"
@@ -212,13 +228,13 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
             and not (e.pool.static or e.pool.name in request.recreate)
             and not (e.current and e.current.recreate)
         ],
-        "If {} cannot get an extra node, its nodes will expire. In that case, use --recreate.": [
+        "Only reserved capacity is allowed in {}. If no reserved instance is spare, use --recreate.": [
             e for e, policy in new if not policy.recreate and allows_only_reserved_capacity(e.pool)
         ],
     }
     for text, affected in topics.items():
         if affected:
-            yield text.format(_listed({each.pool.name for each in affected}))
+            yield text.format(named_pools(each.pool.name for each in affected))
 
 
 def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
@@ -234,5 +250,7 @@ def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
     }
 
 
-def _listed(names: set[str]) -> str:
-    return format_name_list(sorted(names), limit=10)
+def named_pools(names: Iterable[str], limit: int = 10) -> str:
+    """Return a phrase such as "NodePool api" or "NodePools api, web"."""
+    pools = sorted(set(names))
+    return f"NodePool{'s' if pools[1:] else ''} {format_name_list(pools, limit)}"

@@ -107,22 +107,28 @@ _STEPS: Final[Sequence[Callable[[Policy, _Scope], Policy]]] = (
     partial(_cooldown, 2),
     partial(_parallelism, 8),
     partial(_chances, 5),
-    # Early rotations may help only now that the windows have time for them.
-    _rotate_ahead,
 )
 
 
 def pessimistic(needs: Iterable[Needs], request: Request) -> Assumptions:
     """Return assumptions under which rotations are slower than the policies expect, and some fail."""
-    usual, provisioning, drain = request.assumed, timedelta(), timedelta()
-    for policy in (each.policy for each in needs if each.policy and not each.left_out):
+    usual, policies = request.assumed, [e.policy for e in needs if e.policy and not e.left_out]
+
+    def slowest(time_of: Callable[[Policy], timedelta]) -> timedelta:
+        def slowed(policy: Policy) -> timedelta:
+            return ceil(time_of(policy) * SLOWDOWN / _MINUTE) * _MINUTE
+
         # The estimates that an earlier run wrote already include the margin.
-        plain = DEFAULT_POLICY if is_suggested(policy.name) and policy.rotate_ahead else policy
-        provisioning = max(
-            provisioning, usual.surge_time(policy), usual.surge_time(plain) * SLOWDOWN
+        plain = slowed(DEFAULT_POLICY)
+        times = (
+            max(time_of(p), plain)
+            if p.rotate_ahead and (is_suggested(p.name) or time_of(p) == plain)
+            else slowed(p)
+            for p in policies
         )
-        drain = max(drain, usual.drain_time(policy, None), usual.drain_time(plain, None) * SLOWDOWN)
-    provisioning, drain = (ceil(time / _MINUTE) * _MINUTE for time in (provisioning, drain))
+        return max(times, default=timedelta())
+
+    provisioning, drain = slowest(usual.surge_time), slowest(partial(usual.drain_time, grace=None))
     return Assumptions(
         provisioning=provisioning, drain=drain, failure_rate=FAILURE_RATE, quick=True
     )
@@ -178,10 +184,9 @@ class _Tuner(Forecaster):
     def tune(self, policies: Policies, scopes: Mapping[str, _Scope]) -> Policies:
         """Return the policies with the settings that save nodes. Only policies with a scope are changed."""
         # To save time, a setting is tried only on the NodePools that have late nodes. The other NodePools
-        # are simulated again at the end, and cause another round if they have late nodes by then.
-        tried: set[Run] = set()
-        while not tried.issuperset(runs := [r for r in self._runs if self._harm([r], policies)]):
-            tried.update(runs)
+        # are simulated again at the end. A setting may help only after a later one, so the rounds continue
+        # until nothing helps.
+        while runs := [run for run in self._runs if self._harm([run], policies)]:
             tuned = self._improve(runs, policies, scopes)
             if self._harm(self._runs, tuned).total() >= self._harm(runs, policies).total():
                 break

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 
 import click
@@ -73,7 +74,7 @@ def command(*, source: Source, request: Request, output: str) -> None:
     proposes a change under which more nodes expire.
 
     Standard output has only the policies, so you can pipe it to `kubectl apply -f -`. Standard error has
-    the result of the test, the changes that your NodePools need, and what remains unsolved. The exit status
+    their benefit and cost, the changes that your NodePools need, and what remains unsolved. The exit status
     is 1 if a node will still expire.
     """
     cluster, now = read_snapshot(source)
@@ -82,8 +83,10 @@ def command(*, source: Source, request: Request, output: str) -> None:
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     else:
-        click.echo(summary_text(result), err=True)
-        click.echo(policies_yaml(result), nl=bool(result.drafts))
+        parts = [(summary_text(result), True), (policies_yaml(result), False)]
+        # In a terminal, the policies would push the summary off the screen.
+        for text, is_summary in reversed(parts) if sys.stdout.isatty() else parts:
+            click.echo(text, err=is_summary, nl=bool(text))
     if result.is_bad:
         raise click.exceptions.Exit(1)
 

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
-from noderotation.output.layout import SCREEN
+from noderotation.output.layout import printable
 
+WIDTH: Final = 80
 _PLAIN: Final = re.compile(r"[A-Za-z][A-Za-z0-9_./-]*|([0-9]+[hms])+")
 _KEYWORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 """The words that YAML 1.1, which kubectl uses, does not read as text."""
@@ -20,17 +21,24 @@ def yaml_lines(fields: Mapping[str, object], indent: str = "") -> Iterator[str]:
     for key, value in fields.items():
         head = f"{indent}{yaml_line(key)}:"
         line = f"{head} {yaml_line(value)}"
-        is_long = len(line) > SCREEN.width
+        is_long = bool(value) and len(line) > WIDTH
         if isinstance(value, dict) and (is_long or key == "spec"):
             yield head
             yield from yaml_lines(value, f"{indent}  ")
-        elif isinstance(value, list) and (
-            len(value) > 1 if key == "maintenanceWindows" else is_long
-        ):
+        elif isinstance(value, list) and is_long:
             yield head
-            yield from (f"{indent}- {yaml_line(item)}" for item in value)
+            for item in value:
+                yield from _item_lines(item, indent)
         else:
             yield line
+
+
+def _item_lines(item: object, indent: str) -> list[str]:
+    line = f"{indent}- {yaml_line(item)}"
+    if len(line) <= WIDTH or not isinstance(item, dict):
+        return [line]
+    first, *rest = yaml_lines(item, f"{indent}  ")
+    return [f"{indent}- {first.lstrip()}", *rest]
 
 
 def _is_plain(text: str) -> bool:
@@ -46,4 +54,5 @@ def yaml_line(value: object, is_plain: Callable[[str], object] = _is_plain) -> s
         return f"[{', '.join(map(line, value))}]"
     if isinstance(value, str) and is_plain(value):
         return value
-    return json.dumps(value, ensure_ascii=not str(value).isprintable())
+    # YAML has Python's escape sequences, but not JSON's surrogate pairs.
+    return printable(json.dumps(value, ensure_ascii=False))

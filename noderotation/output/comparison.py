@@ -222,12 +222,13 @@ def comparison_fields(report: Report) -> dict[str, object]:
 
 def _both_sides(alone: Side, planned: Side | None, pool: str | None) -> dict[str, object]:
     return {
-        key: side and _measure_fields(side.total if pool is None else side.pools[pool])
+        key: side and measure_fields(side.total if pool is None else side.pools[pool])
         for key, side in (("karpenterAlone", alone), ("planned", planned))
     }
 
 
-def _measure_fields(measures: Measures) -> dict[str, object]:
+def measure_fields(measures: Measures) -> dict[str, object]:
+    """Return the measures as JSON members."""
     return {member: getattr(measures, attribute) for attribute, member, _ in MEASURES}
 
 

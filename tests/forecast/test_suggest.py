@@ -76,6 +76,12 @@ def nodes(count: int, left: str, of: str = "api", **more: Any) -> list[Object]:
     return made
 
 
+def drifted(made: Object) -> Object:
+    status = made["items"][0]["status"]
+    status["conditions"] = [*status["conditions"], {"type": "Drifted", "status": "True"}]
+    return made
+
+
 def limited(name: str, count: int, room: int) -> Object:
     used = {"nodes": count, "resources": {"cpu": str(4 * count)}}
     return pool(name, limits={"cpu": 4 * count + room}) | {"status": used}
@@ -110,8 +116,27 @@ def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
     assert "# the default hours; see --days" in done.stdout
     assert done.exit_code == 0
     assert done.output.startswith(
-        "# With these policies, no node will expire in the next 31d (4 with"
+        "# With these policies, no node will expire in the next 31d. If you change nothing, 4 will."
     )
+
+
+def test_nothing_is_promised_without_nodes() -> None:
+    assert "will expire" not in run("suggest", pool()).stderr
+
+
+@pytest.mark.parametrize("existing", [[], [policy()]])
+def test_the_cost_is_that_of_plan_before_and_after_all_changes(existing: list[Object]) -> None:
+    world = [pool(), *map(drifted, nodes(2, "300h")), pod("web", "api-0")]
+    result = suggested(*world, *existing)
+    old, new = (
+        planned(*each, flags="--for 31d")["comparison"]["total"]
+        for each in (world + existing, with_changes(result, world) + result["policies"])
+    )
+    old, new = old["planned"] or old["karpenterAlone"], new["planned"]
+    assert result["nodePoolChanges"]
+    assert result["comparison"] == {"until": at("744h"), "withoutChanges": old, "suggested": new}
+    said = prose(run("suggest", *world, *existing).stderr)
+    assert f"Pod evictions {old['evictions']} {new['evictions']}" in said
 
 
 def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
@@ -176,7 +201,9 @@ def test_a_short_life_gets_one_chance_or_no_policy_and_weakens_no_other_pool() -
     assert settings(result) == [{}, {"minRotationChances": 1}]
     assert "tiny" not in str(result["nodePoolChanges"])
     said = prose(run("suggest", *world).stderr)
-    assert "Left to Karpenter: tiny. With expireAfter: 12h, nodes would expire between two" in said
+    assert (
+        "will not rotate NodePool tiny. With expireAfter: 12h, nodes would expire between" in said
+    )
 
 
 def test_existing_policies_keep_their_names_and_their_choices() -> None:
@@ -207,13 +234,17 @@ def test_what_no_policy_can_solve_is_named_and_safety_stays_on() -> None:
     world = [pool(), node("a", "50h", marks=KEPT), node("b", "90h"), pod("db", "b"), budget("db")]
     done = run("suggest", *world, policy())
     assert (done.exit_code, "safety" in done.stdout) == (1, False)
-    assert "# Will expire: a in api. The Node has the annotation" in done.stderr
-    assert "nodes in api. A PDB allows no eviction" in done.stderr
+    assert "a of NodePool api will expire on Wed 04 Nov. The Node has the annotation" in prose(
+        done.stderr
+    )
+    assert "by force. Pod shop/db-b is covered by PodDisruptionBudget db" in prose(done.stderr)
 
 
 def test_an_expiry_before_the_first_window_is_told_from_a_lasting_problem() -> None:
     text = prose(run("suggest", pool(), node("a", "1h")).stderr)
-    assert "a in api. The first window (Mon 02 Nov 02:00 UTC) opens too late. This happens" in text
+    assert (
+        "The first maintenance window (Mon 02 Nov 02:00 UTC) opens too late. This happens" in text
+    )
     assert "only once" not in run("suggest", pool(), node("a", "1h", marks=KEPT)).stderr
 
 
@@ -248,14 +279,16 @@ def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() 
         "To replace 33% fewer nodes of api, raise expireAfter to 342h.",
         "--days Wed,Sat",
     )
-    assert f"calendar # {advice}" in run(f"suggest {flags}", pool()).stdout
+    assert f"# {advice}\n  ageThreshold: calendar" in run(f"suggest {flags}", pool()).stdout
     assert advice in suggested(pool(), flags=flags)["notes"]
     assert "fewer nodes" not in run(f"suggest {flags}", pool(life="342h")).output
 
 
-def test_a_large_fleet_fits_on_one_screen() -> None:
+def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())
-    assert len(done.output.splitlines()) <= 24, done.output
+    assert len(done.stderr.splitlines()) <= 24, done.stderr
+    assert max(map(len, done.stdout.splitlines())) <= 80
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
 
 
@@ -275,6 +308,7 @@ def test_every_setting_survives_the_way_through_yaml() -> None:
         nodePoolSelector=selector,
         ageThreshold="100h30m",
         dryRun=True,
+        exclusions=[{"start": at("1h"), "end": at("2h"), "reason": "a \U0001f384\x85\u2028\n"}],
         rotateDrifted=True,
         surge=surge | {"forcefulFallback": {"enabled": True}},
         safety={"canarySoak": "0s", "failureThreshold": 2, "operatorManagedBudgets": {}},

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from tests.forecast.dumps import DAYS, Object, at, budget, node, planned, policy, pool, run
-from tests.forecast.test_suggest import HOUR, a_pool, governing, labelled, nodes, prose
+from tests.forecast.test_suggest import HOUR, a_pool, drifted, governing, labelled, nodes, prose
 from tests.support.mergepatch import merged
 from tests.support.sizes import sized
 
@@ -50,19 +50,14 @@ def named(name: str, made: Object) -> Object:
     return made | {"metadata": {"name": name}}
 
 
-def drifted(made: Object) -> Object:
-    status = made["items"][0]["status"]
-    status["conditions"] = [*status["conditions"], {"type": "Drifted", "status": "True"}]
-    return made
-
-
-def expiries(world: list[Object]) -> Counter[str]:
-    plan = planned(*world, flags="--for 31d")
+def expiries(world: list[Object], span: str = "31d") -> list[tuple[str, str]]:
+    """Return the time and the NodePool of each expiry."""
+    plan = planned(*world, flags=f"--for {span}")
     # Without a valid policy, `missed` lacks the future nodes.
     idle = {e["nodePool"] for e in plan["missed"] if e["reason"] == "PolicyInvalid"}
     alone = [each for each in plan["karpenterAlone"]["expiries"] if each["nodePool"] in idle]
     missed = [each for each in plan["missed"] if each["nodePool"] not in idle]
-    return Counter(each["nodePool"] for each in (*alone, *missed))
+    return [(each.get("at") or each["deadline"], each["nodePool"]) for each in (*alone, *missed)]
 
 
 def test_a_policy_is_updated_under_its_name_and_keeps_its_settings() -> None:
@@ -76,8 +71,8 @@ def test_a_policy_is_updated_under_its_name_and_keeps_its_settings() -> None:
     (printed,) = yaml.safe_load_all(run("suggest", *world).stdout)
     assert merged(printed, old) == printed
     after, said = follow(world)
-    assert said.startswith("With these policies, no node will expire in the next 31d (1 with your")
-    assert ("surge.parallelism: 2" in said, expiries(after)) == (True, {})
+    assert "no node will expire in the next 31d. If you change nothing, 1 will." in said
+    assert ("surge.parallelism: 2" in said, expiries(after)) == (True, [])
 
 
 def test_a_setting_that_returns_to_its_default_is_written() -> None:
@@ -94,7 +89,7 @@ def test_good_policies_are_kept() -> None:
 def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
     world = [policy(), pool(), *nodes(2, "50h"), pool("web"), *nodes(1, "300h", "web")]
     after, said = follow(world, "--days Sat")
-    assert "Flags not applied: api. With your flags, 2 nodes instead of 0 would exp" in said
+    assert "not applied to NodePool api. With your flags, 2 more nodes would expire by" in said
     assert governing(*after) == {"api": "nightly", "web": "suggested"}
     assert specs(after)["nightly"] == policy()["spec"]
     assert run("suggest --days Sat", *world).exit_code == 1
@@ -109,13 +104,13 @@ def test_pools_that_are_left_out_stay_as_they_are(flags: str, existing: list[Obj
     kept = {"db": "nightly", "ci": "nightly"} if existing else {}
     assert governing(*after) == {"api": "suggested-2", "web": "suggested-2"} | kept
     assert all(each in after for each in (*existing, stale, pool("db")))
-    assert "no node of api, web will expire" in said
+    assert "no node of NodePools api, web will expire" in said
     assert run(f"suggest {flags}", *world).exit_code == 0
 
 
 def test_the_bad_field_of_an_invalid_policy_is_named() -> None:
     _, said = follow([policy(surge={"readyTimeout": "soon"}), pool()])
-    assert "Policy nightly is invalid: spec.surge.readyTimeout" in said
+    assert "PolicyInvalid for RotationPolicy nightly: spec.surge.readyTimeout" in said
     assert "has none of its windows, exclusions or other settings" in said
 
 
@@ -131,7 +126,7 @@ def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | Non
     after, said = follow([policy(), made, *map(drifted, nodes(2, "300h"))])
     budgets = specs(after, "NodePool")["api"]["disruption"]["budgets"]
     assert budgets == [*(own or [{"nodes": "10%"}]), HOLD]
-    assert "2 drifted nodes outside your windows" in said
+    assert "2 Drifted nodes outside the maintenance windows" in said
     assert len(planned(*after)["rotations"]) == 2
     assert follow(after)[0] == after
 
@@ -139,12 +134,49 @@ def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | Non
 def test_drift_stays_with_karpenter_if_a_node_would_expire_before_the_window() -> None:
     world = [policy(), pool(), drifted(node("a", "1h"))]
     after, said = follow(world)
-    assert (after, "1 node instead of 0 would expire" in said) == (world, True)
+    assert (after, "1 more node would expire" in said) == (world, True)
 
 
 def test_drift_is_not_taken_from_karpenter_for_a_suspended_policy() -> None:
     world = [policy(suspend=True), pool(), drifted(node("a", "300h"))]
     assert follow(world)[0] == world
+
+
+def test_drift_stays_with_karpenter_if_as_many_nodes_would_expire_but_sooner() -> None:
+    holiday = [{"start": at("0s"), "end": at("480h")}]
+    world = [policy(exclusions=holiday), pool(), drifted(node("a", "300h"))]
+    after, said = follow(world)
+    assert (after, "1 more node would expire by Sat 2026-11-14" in said) == (world, True)
+
+
+def test_drift_stays_with_karpenter_if_it_already_follows_the_windows() -> None:
+    days = HOLD | {"schedule": "0 3 * * *", "duration": "23h"}
+    world = [policy(), pool(disruption={"budgets": [days]}), drifted(node("a", "300h"))]
+    assert follow(world)[0] == world
+
+
+def test_drifted_nodes_that_a_budget_blocks_are_rotated() -> None:
+    world = [pool(disruption={"budgets": [HOLD]}), drifted(node("a", "300h"))]
+    after, said = follow(world)
+    assert (after[:2], specs(after)["suggested"]["rotateDrifted"]) == (world, True)
+    assert "1 Drifted node of NodePool api within 1 day." in said
+
+
+def test_labels_annotations_and_disabled_sections_are_kept() -> None:
+    old = policy(
+        jobs={"enabled": False, "closeBefore": "5h"}, prePull={"enabled": False, "timeout": "7m"}
+    )
+    old["metadata"] |= {"labels": {"team": "x"}, "annotations": {"wave": "2"}}
+    applied = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}
+    stored = merged(old, {"metadata": {"uid": "1", "annotations": applied}})
+    assert yaml.safe_load(run("suggest", stored, pool()).stdout) == old
+
+
+def test_a_second_run_does_not_add_the_margin_again() -> None:
+    after, _ = follow([policy(), pool(), *nodes(8, "100h")])
+    assert specs(after)["nightly"]["surge"]["drainEstimate"] == "15m"
+    assert json.loads(run("suggest -o json", *after).stdout)["margin"]["drainSeconds"] == 900
+    assert follow(after)[0] == after
 
 
 def a_policy(name: str, labels: Object, chance: Random) -> Object:
@@ -207,15 +239,20 @@ def judge(seed: int) -> str:
     old, new = ({each["nodePool"]: each["policy"] for each in c["pools"]} for c in checks)
     for each in checks[1]["findings"]:
         place = each["nodePool"] or each["policy"]
-        places = re.findall(rf"{each['code']}(?: \((.*?)\)|\).*? nodepool (.*?) --type)", said)
+        places = re.findall(rf"{each['code']}(?: for (.*?):|\).*? nodepool (.*?) --type)", said)
         assert place in re.findall(r"[\w-]+", str(places)), (seed, each)
     for name, own in old.items():
         was, becomes = specs(world)[own], specs(after)[new[name]]
         assert all(was.get(k) == becomes.get(k) for k in ("exclusions", "suspend", "safety")), seed
         assert f"--skip-pool {name}" not in flags or (own, was) == (new[name], becomes), seed
-    before, afterwards = expiries(world), expiries(after)
-    assert afterwards <= before, (seed, said)
-    if afterwards.total() < before.total():
+    saved = {}
+    for span in ("7d", "31d"):
+        before, afterwards = expiries(world, span), expiries(after, span)
+        for time, _ in afterwards:
+            had, has = (Counter(p for t, p in each if t <= time) for each in (before, afterwards))
+            assert has <= had, (seed, span, time, said)
+        saved[span] = len(before) - len(afterwards)
+    if saved["31d"]:
         return "fewer expiries"
     return "unchanged" if after == world else "changed, with as many expiries"
 

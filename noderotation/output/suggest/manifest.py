@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from hooks import names
 from hooks.rotation.model.durations import format_manifest_duration, format_timestamp
@@ -14,6 +14,8 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.windows import day_names, format_clock
 
 Fields: TypeAlias = dict[str, Any]
+_OFF: Final = {"enabled": False}
+_LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
@@ -49,6 +51,22 @@ def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
         "metadata": {"name": policy.name},
         "spec": spec,
     }
+
+
+def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
+    """Return the manifest with the disabled sections, the labels and the annotations of ``original``.
+
+    A copy under another name gets no labels or annotations, because Helm or Argo CD would take it for theirs.
+    """
+    metadata, spec = dict(manifest["metadata"]), dict(manifest["spec"])
+    for key in ("jobs", "prePull"):
+        if (section := original["spec"].get(key)) and spec.get(key, _OFF) == _OFF:
+            spec[key] = section | _OFF if key == "prePull" else section
+    for key in ("labels", "annotations"):
+        written = original["metadata"].get(key)
+        if isinstance(written, dict) and original["metadata"]["name"] == metadata["name"]:
+            metadata[key] = {k: v for k, v in written.items() if k != _LAST_APPLIED}
+    return manifest | {"metadata": {k: v for k, v in metadata.items() if v}, "spec": spec}
 
 
 def changed_settings(policy: Policy, origin: Policy) -> Fields:

@@ -3,34 +3,47 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from forecast.model import causes
 from forecast.suggest.drafts import Draft
 from forecast.suggest.needs import DEFAULT_WINDOW
 from forecast.suggest.problems import MORE_HOURS, Problem
-from forecast.suggest.suggestion import Suggestion
+from forecast.suggest.suggestion import Suggestion, named_pools
 from forecast.suggest.tuning import SLOWDOWN
 from forecast.wording import counted, local
+from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
-from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import DEFAULT_POLICY
-from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from noderotation.output.compact_yaml import yaml_line, yaml_lines
-from noderotation.output.layout import Screen, printable
+from noderotation.output.compact_yaml import WIDTH, yaml_line, yaml_lines
+from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
+from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
-from noderotation.output.suggest.manifest import changed_settings, manifest_of
+from noderotation.output.suggest.manifest import (
+    Fields,
+    changed_settings,
+    manifest_of,
+    with_inert_parts,
+)
 from noderotation.output.words import zone_of
 
-_HEADINGS: Final = {
-    "notRotated": "Left to Karpenter",
-    "unchanged": "Flags not applied",
-    "expires": "Will expire",
-    "atRisk": "May expire if rotations are slow",
-    "forced": "Forced drain",
+_OUTCOMES: Final = {
+    "notRotated": "noderotation will not rotate {}",
+    "unchanged": "Your flags are not applied to {}",
+    "expires": "{} will expire",
+    "atRisk": "If rotations are slow or fail, {} may expire",
+    "forced": "{} will be drained by force",
 }
+_GISTS: Final[Mapping[str, str]] = {
+    Code.THROUGHPUT_BURST_SHORTFALL: "The windows may be too short for so many nodes of a similar age",
+    ObjectCode.KARPENTER_REPLACES_DRIFTED: "Drifted nodes are left to Karpenter's own schedule",
+    ObjectCode.DRIFTED_NODES_STAY: "NodePool disruption budgets block the replacement of Drifted nodes",
+}
+"""The meaning of the findings whose own message does not begin with it."""
+_BENEFITS_SHOWN: Final = 2
 
 
 def policies_yaml(suggestion: Suggestion) -> str:
@@ -38,21 +51,37 @@ def policies_yaml(suggestion: Suggestion) -> str:
     return "\n---\n".join("\n".join(_document(suggestion, draft)) for draft in suggestion.drafts)
 
 
+def _manifest(suggestion: Suggestion, draft: Draft) -> Fields:
+    manifest = manifest_of(draft.policy, draft.replaced)
+    for original in suggestion.cluster.inputs.policy_manifests:
+        if draft.origin and original["metadata"]["name"] == draft.origin.name:
+            return with_inert_parts(manifest, original)
+    return manifest
+
+
 def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
-    state = " (unchanged)" if draft.policy == draft.origin else ""
-    comments = {"metadata:": f"for {format_name_list(draft.names, limit=8)}{state}"}
+    pools = named_pools(draft.names)
+    if not specificity(draft.policy.selector):
+        pools = "every NodePool that no other policy selects"
+    comments = {"  nodePoolSelector:": f"for {pools}"}
+    comments["metadata:"] = "unchanged" if draft.policy == draft.origin else ""
     if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
-        comments["  minRotationChances:"] = "These nodes live through too few windows for more."
+        comments["  minRotationChances:"] = "expireAfter is too short for a higher value."
     comments["  jobs:"] = _jobs_caveat(draft)
     savings = (suggestion.savings.get(each.pool.name) for each in draft.members)
     comments["  ageThreshold:"] = " ".join(filter(None, savings))
     if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
         DEFAULT_WINDOW,
     ):
-        comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
-    for line in yaml_lines(manifest_of(draft.policy, draft.replaced)):
+        comments["  maintenanceWindows:"] = (
+            "the default hours; see --days, --start, --end, --timezone"
+        )
+    for line in yaml_lines(_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
-        yield f"{line} # {printable(comment)}" if comment else line
+        if comment and len(joined := f"{line} # {printable(comment)}") <= WIDTH:
+            yield joined
+        else:
+            yield from (*Screen(WIDTH).wrap(comment or "", "  # ", "  # "), line)
 
 
 def _jobs_caveat(draft: Draft) -> str:
@@ -60,36 +89,32 @@ def _jobs_caveat(draft: Draft) -> str:
     if not pools or draft.policy.jobs is None:
         return ""
     limit = format_human_duration(draft.policy.jobs.close_before)
-    return f"Nodes of {', '.join(pools)} can expire if a Job runs over {limit}."
+    return f"Nodes of {named_pools(pools)} can expire if a Job runs over {limit}."
 
 
 def summary_text(suggestion: Suggestion) -> str:
-    """Return the verdict, the NodePool changes and the unsolved problems, as YAML comments."""
+    """Return the benefit and cost, the NodePool changes and the unsolved problems, as YAML comments."""
     answer = (
-        _verdict(suggestion),
         *_describe_left_out(suggestion),
-        *_describe_invalid(suggestion),
         *_describe_edits(suggestion),
         *suggestion.drift,
     )
-    lines = [line for text in answer for line in _comment(text)]
+    lines = [*_comment(_verdict(suggestion)), *_comparison_lines(suggestion)]
+    lines += [line for text in answer for line in _comment(text)]
     for change in suggestion.changes:
         need = "Required" if change.required else "Optional"
-        effect = ". This replaces all nodes" if change.drifts else ""
+        effect = ". The existing nodes then become Drifted" if change.drifts else ""
         warning = f" (warning {change.fixes})" if change.fixes else ""
-        heading = _comment(f"{need}, {change.purpose}{warning}{effect}:")
+        heading = _comment(f"{need}: Run this {change.purpose}{warning}{effect}:")
         lines += [] if heading[0] in lines else heading
         lines.append(f"#   {printable(change.command)}")
     alike = defaultdict(list)
     for problem in (each for each in suggestion.problems if each.nodes):
         alike[problem.outcome, problem.code].append(problem)
-    by_cause = defaultdict(list)
-    for problems in alike.values():
-        by_cause[_describe_cause(suggestion, problems)].append(_describe_outcome(problems))
-    texts = [" ".join((*outcomes, cause)) for cause, outcomes in by_cause.items()]
-    texts += _describe_findings(suggestion)
+    texts = [_describe_nodes(suggestion, problems) for problems in alike.values()]
     if any(each.advice == MORE_HOURS and each.outcome != "forced" for each in suggestion.problems):
         texts.append(MORE_HOURS)
+    texts += _describe_findings(suggestion)
     return "\n".join(
         lines + [line for text in (*texts, *suggestion.notes) for line in _comment(text)]
     )
@@ -99,25 +124,47 @@ def _comment(text: str) -> list[str]:
     return Screen().wrap(text, "# ", "#   ")
 
 
+def _comparison_lines(suggestion: Suggestion) -> list[str]:
+    """Return a table with the first benefits and all costs, or no lines if no measure changes."""
+    comparison = suggestion.comparison
+    if comparison.expected.total == comparison.alone.total:
+        return []
+    # The verdict already has the number of expiries.
+    expiries = next(label for attribute, _, label in MEASURES if attribute == "expired")
+    rows = [row for row in measure_rows(comparison) if row.label != expiries]
+    benefits = [row for row in rows if row.verdict == "better" and not row.is_cost]
+    shown = (*benefits[:_BENEFITS_SHOWN], *(row for row in rows if row.is_cost))
+    span = format_human_duration(suggestion.compared_span)
+    table = table_lines(
+        (f"BENEFIT AND COST IN {span}", "NO CHANGE", "SUGGESTED", ""),
+        [(row.label, row.alone, row.planned, row.verdict) for row in shown],
+        Screen().width - len("# "),
+    )
+    hours = _comment(f"Working hours are {comparison.hours.title}.")
+    return [*(f"# {line}" for line in table), *(hours if "working hours" in "".join(table) else ())]
+
+
 def _verdict(suggestion: Suggestion) -> str:
     drafts, count = suggestion.drafts, suggestion.expiring
     if not drafts:
         return "No policy can rotate these NodePools."
+    if not suggestion.cluster.fleet.claims:
+        return "These policies are untested."
     nodes = counted(count, "node") if count else "no node"
     is_partial = any(
         each.outcome == "notRotated" and each.pool not in suggestion.spans
         for each in suggestion.problems
     )
     if is_partial or suggestion.request.pools or suggestion.request.skipped_pools:
-        nodes += f" of {format_name_list(sorted(suggestion.spans))}"
+        nodes += f" of {named_pools(suggestion.spans)}"
     outcome = f"{nodes} will expire in the next {_period(suggestion)}"
     if not any(each.is_changed for draft in drafts for each in draft.members):
         is_refused = any(each.outcome == "unchanged" for each in suggestion.problems)
         why = "your flags would make nodes expire" if is_refused else "no tested change is better"
         return f"Keep your current policies: {why}. If you keep them, {outcome}."
     changes = " and the required changes" if _dependent_pools(suggestion) else ""
-    today = "your current policies" if any(draft.origin for draft in drafts) else "Karpenter alone"
-    text = f"With these policies{changes}, {outcome} ({suggestion.expiring_today} with {today})."
+    today = f"If you change nothing, {suggestion.expiring_today or 'none'} will."
+    text = f"With these policies{changes}, {outcome}. {today}"
     if count == suggestion.expiring_today and suggestion.is_strengthened:
         text += f" The changes help if rotations take {SLOWDOWN - 1:.0%} longer than usual."
     return text
@@ -127,14 +174,9 @@ def _describe_left_out(suggestion: Suggestion) -> Iterator[str]:
     alike = defaultdict(list)
     for each in (each for each in suggestion.problems if not each.nodes):
         advice = "" if each.advice == MORE_HOURS else f" {each.advice}"
-        alike[each.outcome, causes.as_sentence(each.meaning) + advice].append(each)
-    return (f"{_describe_outcome(problems)} {text}" for (_, text), problems in alike.items())
-
-
-def _describe_invalid(suggestion: Suggestion) -> Iterator[str]:
-    for row in suggestion.findings:
-        if row.finding.severity == "fatal" and row.pool is None:
-            yield f"Policy {row.policy} is invalid: {causes.with_period(row.finding.message)}"
+        alike[each.outcome, causes.as_sentence(each.meaning) + advice].append(each.pool)
+    for (outcome, text), pools in alike.items():
+        yield f"{_OUTCOMES[outcome].format(named_pools(pools))}. {text}"
 
 
 def _describe_edits(suggestion: Suggestion) -> Iterator[str]:
@@ -146,9 +188,10 @@ def _describe_edits(suggestion: Suggestion) -> Iterator[str]:
         edits = ["your new hours"] if policy.windows != origin.windows else []
         edits += (f"{k}: {yaml_line(v)}" for k, v in changed_settings(policy, origin).items())
         subject = (
-            f"Policy {policy.name} gets"
+            f"RotationPolicy {policy.name} gets"
             if draft.replaced
-            else f"New policy {policy.name} for {format_name_list(draft.names)} copies {origin.name}, with"
+            else f"The new RotationPolicy {policy.name} for {named_pools(draft.names)} is a copy of"
+            f" {origin.name}, with"
         )
         yield f"{subject} {', '.join(edits)}."
 
@@ -169,22 +212,27 @@ def _dependent_pools(suggestion: Suggestion) -> list[str]:
     )
 
 
-def _describe_outcome(problems: Sequence[Problem]) -> str:
-    places = ", ".join(
-        f"{counted(len(each.nodes), 'node')} in {each.pool}" if each.nodes else each.pool
-        for each in problems
+def _describe_nodes(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
+    """Return what happens to the nodes of problems that have the same outcome and cause, and why."""
+    first, nodes = problems[0], [node for each in problems for node in each.nodes]
+    node, subject, when = nodes[0], counted(len(nodes), "node"), ""
+    if len(nodes) == 1 and not node.generation:
+        policy = next(d.policy for d in suggestion.drafts if first.pool in d.names)
+        subject = f"NodeClaim {node.claim.name}"
+        when = local(node.turn, zone_of(policy), " on %a %d %b")
+    elif any(each.generation for each in nodes):
+        subject = counted(
+            len(nodes),
+            "future node" if all(n.generation for n in nodes) else "current and future node",
+        )
+    what = _OUTCOMES[first.outcome].format(f"{subject} of {named_pools(e.pool for e in problems)}")
+    details = sorted(
+        {h.hazard.detail for n in nodes for h in n.load.hazards if h.hazard.reason == first.code}
     )
-    nodes = [node for each in problems for node in each.nodes]
-    if len(nodes) == 1 and not nodes[0].generation:
-        places = f"{nodes[0].claim.name} in {problems[0].pool}"
-    return f"{_HEADINGS[problems[0].outcome]}: {places}."
-
-
-def _describe_cause(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
-    # This cause often has two outcomes, which leave little room on the line.
-    if problems[0].code == Reason.DISRUPTION_NOT_ALLOWED:
-        return "A PDB allows no eviction."
-    return _late_start(suggestion, problems) or causes.as_sentence(problems[0].meaning)
+    why = f"{'for example, ' if details[1:] else ''}{details[0]}" if details else first.meaning
+    if first.code == causes.WINDOWS_FULL:
+        why = "the maintenance windows are too short to rotate all nodes"
+    return f"{what}{when}. {_late_start(suggestion, problems) or causes.as_sentence(why)}"
 
 
 def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
@@ -202,20 +250,26 @@ def _late_start(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
             return ""
         times.add(local(first, zone_of(policy), "%a %d %b %H:%M %Z"))
     opening = f" ({times.pop()})" if len(times) == 1 else ""
-    return f"The first window{opening} opens too late. This happens only once."
+    return f"The first maintenance window{opening} opens too late. This happens only once."
 
 
 def _describe_findings(suggestion: Suggestion) -> Iterator[str]:
-    """Yield one sentence with the findings of ``check`` that no optional change has named."""
+    """Yield the gist of each finding of ``check`` that no optional change has named."""
     named = {(change.fixes, pool) for change in suggestion.changes for pool in change.pools}
-    places = defaultdict(list)
+    alike = defaultdict(list)
     for row in (row for row in suggestion.findings if (row.finding.code, row.pool) not in named):
-        code = row.finding.code
-        title = f"fatal {code}" if row.finding.severity == "fatal" else code
-        places[title].append(row.pool or row.policy or "")
-    if places:
-        listed = (f"{code} ({', '.join(dict.fromkeys(names))})" for code, names in places.items())
-        yield f"Afterwards, run `noderotation check`, which explains these findings: {', '.join(listed)}."
+        alike[row.finding.severity, row.finding.code, None if row.pool else row.policy].append(row)
+    for (severity, code, policy), rows in alike.items():
+        gists = [_GISTS.get(code) or row.finding.message.partition(". ")[0] for row in rows]
+        pools = {row.pool for row in rows if row.pool}
+        place = named_pools(pools, len(pools)) if pools else f"RotationPolicy {policy}"
+        example = (
+            f". For example, in {rows[0].pool}" if len(pools) > 1 and len(set(gists)) > 1 else ""
+        )
+        kind = "Error" if severity == "fatal" else "Warning"
+        yield f"{kind} {code} for {place}{example}: {causes.with_period(gists[0])}"
+    if alike:
+        yield "For the fixes, run `noderotation check` once the policies are applied."
 
 
 def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
@@ -229,7 +283,12 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "missedWithoutChanges": suggestion.expiring_today,
             "dependsOnChangesTo": _dependent_pools(suggestion),
         },
-        "policies": [manifest_of(draft.policy, draft.replaced) for draft in suggestion.drafts],
+        "comparison": {
+            "until": suggestion.now + suggestion.compared_span,
+            "withoutChanges": measure_fields(suggestion.comparison.alone.total),
+            "suggested": measure_fields(suggestion.comparison.expected.total),
+        },
+        "policies": [_manifest(suggestion, draft) for draft in suggestion.drafts],
         "nodePools": [
             {
                 "nodePool": each.pool.name,
