@@ -92,7 +92,7 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
         meaning = f"with expireAfter: {life}, nodes would expire between two maintenance windows"
-        advice = "Allow more days with --days, or accept this with --skip-pool."
+        advice = "Allow more days or hours, or accept this with --skip-pool."
         yield Problem(outcome, pool.name, Code.A_NON_POSITIVE, meaning, advice)
     elif needs.left_out == "worse" and (is_refused or current is None):
         change = "your flags" if is_refused else "a policy"

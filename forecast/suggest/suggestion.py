@@ -186,8 +186,8 @@ def _describe_drift(
         )
     for each in (each for each in needs if each.drift_harm and not each.left_out):
         yield (
-            f"The Drifted nodes of NodePool {each.pool.name} are handled as they are today. If"
-            f" noderotation took them over, {each.drift_harm}."
+            f"noderotation does not take over the Drifted nodes of NodePool {each.pool.name},"
+            f" because {each.drift_harm}."
         )
 
 

@@ -140,8 +140,8 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
         [(row.label, row.alone, row.planned, row.verdict) for row in shown],
         Screen().width - len("# "),
     )
-    hours = _comment(f"Working hours are {comparison.hours.title}.")
-    return [*(f"# {line}" for line in table), *(hours if "working hours" in "".join(table) else ())]
+    hours = f" Working hours are {comparison.hours.title}." if "working" in "".join(table) else ""
+    return [*(f"# {line}" for line in table), *_comment(f"The table covers all NodePools.{hours}")]
 
 
 def _verdict(suggestion: Suggestion) -> str:
