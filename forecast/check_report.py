@@ -141,6 +141,12 @@ def build_check_report(
                     Row(finding, policy.name) for finding in policy_findings(policy, now)
                 ]
                 _report_unused_policy(result, policy, inputs)
+    if not inputs.pools and any(isinstance(policy, Policy) for policy in inputs.policies):
+        text = (
+            "The maintenance windows cannot be checked without a NodePool. Also pass a file with the"
+            " output of `kubectl get nodepools -o yaml`."
+        )
+        result.notes.append(Note(text))
     result.notes += map(Note, _orphaned_claim_notes(inputs))
     return result
 
@@ -243,11 +249,6 @@ def _short_lead_findings(
 def _report_unused_policy(result: Report, policy: Policy, inputs: Inputs) -> None:
     """Add a note or warning to the report about a RotationPolicy that governs no NodePool."""
     if not inputs.pools:
-        text = (
-            f"The windows of policy {policy.name} cannot be checked without a NodePool. If you "
-            "check files, pass the NodePool manifest too."
-        )
-        result.notes.append(Note(text))
         return
     if any(matches(policy.selector, pool.labels) for pool in inputs.pools):
         text = (

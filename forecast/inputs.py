@@ -30,10 +30,12 @@ class Note:
         return self.text
 
 
-def pools_lacking_claims(pools: Iterable[Pool], claims: Iterable[Claim]) -> list[str]:
-    """Return the names of the NodePools whose status counts more nodes than they have among ``claims``."""
-    counts = Counter(claim.pool for claim in claims)
-    return [pool.name for pool in pools if pool.used.get("nodes", 0) > counts[pool.name]]
+def pools_lacking_claims(
+    pools: Iterable[Pool], claims: Iterable[Claim], node_pool_labels: Iterable[str] = ()
+) -> list[str]:
+    """Return the NodePools that have more nodes than ``claims``, by their status or by the Nodes' labels."""
+    counts, nodes = Counter(claim.pool for claim in claims), Counter(node_pool_labels)
+    return [p.name for p in pools if max(p.used.get("nodes", 0), nodes[p.name]) > counts[p.name]]
 
 
 @value_class
@@ -58,6 +60,8 @@ class Inputs:
     """The problems found in RotationPolicy manifests, as pairs of the policy's name and a finding."""
     policy_manifests: tuple[Mapping[str, Any], ...] = ()
     """The RotationPolicies as they were read, with the parts that have no effect on rotations."""
+    node_pool_labels: tuple[str, ...] = ()
+    """The NodePool of each Node in the files, which shows whether NodeClaims are missing."""
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""

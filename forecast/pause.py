@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -10,9 +10,12 @@ from forecast.model.fleet import Fleet
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
 from forecast.model.simulation import simulate
+from forecast.nodepool_budgets import Disruption, drift_budgets_of, pauses_of
 from hooks.rotation.checks.guards import is_frozen
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.consolidation import ALWAYS
 from hooks.rotation.policy.schedule import deadline
 from hooks.values import value_class
 
@@ -29,6 +32,17 @@ class PauseEffects:
     """The Drifted nodes that no NodePool disruption budget keeps from Karpenter at all times."""
     expiring_later: Sequence[Claim] | None = None
     """The nodes that expire after the freeze and because of it, or None if that is not known."""
+    has_policy: bool = True
+    """False if it is known that no RotationPolicy selects any of the NodePools."""
+
+
+def open_disruptions(pool: Pool, disruption: Disruption, now: datetime) -> Iterator[str]:
+    """Yield "drift" and "consolidation", unless the NodePool's settings block them throughout its freeze."""
+    end = pool.freeze if isinstance(pool.freeze, datetime) else NEVER
+    if drift_budgets_of(disruption).pause_end(now) < end:
+        yield "drift"
+    if disruption.consolidates and not pool.static and ALWAYS not in pauses_of(disruption.budgets):
+        yield "consolidation"
 
 
 def pause_effects(

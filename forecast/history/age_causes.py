@@ -62,9 +62,7 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
             "EndNotObserved", "The input does not show whether the node is still running."
         )
     if age.verdict(limit) is Verdict.UNKNOWN:
-        summary = (
-            "The node's end was not observed, so the node may or may not have passed the limit."
-        )
+        summary = "The time of the deletion is not known, so the node may have passed the limit."
         return AgeCause("EndNotObserved", summary)
     passed = created + limit
     found = list(why_not_rotated(age, archive)) or list(_why_not_seen(age, passed, archive))
@@ -82,7 +80,7 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
 def why_not_rotated(age: NodeAge, archive: Archive) -> Iterator[AgeCause]:
     """Yield what is known to have kept noderotation from rotating the node."""
     if not age.governed:
-        yield AgeCause("NoPolicy", "No RotationPolicy governs the NodePool.")
+        yield AgeCause("NoPolicy", "No RotationPolicy selects the NodePool.")
         return
     records = archive.records_of(age.node.node_claim, age.node.uid)
     failed = [record for record in records if record.outcome is Outcome.FAILED]
@@ -164,6 +162,9 @@ def current_blockers(
                 cause = node.skip_cause or (causes.cause_of_hazards(hazards) if hazards else None)
                 if cause is not None:
                     found.setdefault(node.claim.name, BlockedBy(cause.code, cause.detail))
+                elif limits := ", ".join(node.load.exceeded_limits):
+                    detail = f"NodePool {pool.name} needs a higher limit for {limits}."
+                    found.setdefault(node.claim.name, BlockedBy(Reason.NO_HEADROOM, detail))
     return found
 
 

@@ -147,7 +147,8 @@ class AgeReport:
             return ""
         age = self.rows[0].age
         bound = "at most " * (age.least != age.most)
-        return f"The oldest node, {age.node.node_claim}, reached {bound}{format_age(age.most or ZERO)}."
+        reached = f"{bound}{format_age(age.most or ZERO)}"
+        return f"The oldest node, {age.node.node_claim}, reached an age of {reached}."
 
     def summary(self) -> Iterator[str]:
         """Yield sentences with the period, the numbers of nodes, and the share rotated inside a window."""
@@ -155,16 +156,16 @@ class AgeReport:
         if self.images:
             yield from self.images.summary()
         if not self.is_about_ages:
-            yield f"As of {self.period.moment(self.period.until)}. Only Karpenter nodes are checked."
-            gone = Counter(row.age.state for row in self.rows if row.verdict is Verdict.WITHIN)
-            if gone:
+            yield f"The report covers Karpenter's nodes as of {self.period.moment(self.period.until)}."
+            ages = (row.age for row in self.rows if row.verdict is Verdict.WITHIN)
+            if gone := Counter(age.state for age in ages if age.ended_by in self.period):
                 since = self.period.minute(self.period.since)
-                yield f"Nodes with the image that ended since {since}: {describe_counts(gone)}."
+                yield f"Nodes with the image that were deleted since {since}: {describe_counts(gone)}."
             return
         ungoverned = sum(not row.age.governed for row in self.rows)
         yield (
             f"The report covers {counted(len(self.rows), 'node')}{scope} {self.period}:"
-            f" {ended:,} ended, {self.running:,} running"
+            f" {ended:,} deleted, {self.running:,} running"
             + (f" ({ungoverned:,} without a RotationPolicy)." if ungoverned else ".")
         )
         if self.rotated:
@@ -174,7 +175,7 @@ class AgeReport:
                 f" maintenance window ({100 * self.in_window // self.rotated} %)."
             )
         if others := self.ended - Counter({Outcome.ROTATED.value: self.rotated}):
-            yield f"Nodes that ended without a rotation: {describe_counts(others)}."
+            yield f"Nodes that were deleted without a rotation: {describe_counts(others)}."
         for sentence in summarize_incidents(self.incidents):
             yield f"{sentence} `noderotation history` has the details."
 
@@ -199,7 +200,10 @@ def build_age_report(
     # A NodeClaim in the input runs its image, even if the user's clock says that it is yet to be created.
     with_newer = images is not None and period.until == images.now
     ever = node_ages(archive, replace(period, since=EPOCH), with_newer=with_newer)
-    ages = [age for age in ever if age.ended_by >= period.since]
+    check = images.check(ever) if images else None
+    # The answer names the last node of an image, so that node has a row even if it precedes the period.
+    last = [use.last for use in check.uses] if check and limit is None else []
+    ages = [age for age in ever if age.ended_by >= period.since or age in last]
     verdicts = [
         _worst(_age_verdict(age, limit), images.verdict(age) if images else None) for age in ages
     ]
@@ -219,7 +223,6 @@ def build_age_report(
     if saved_by is not None and saved_by > period.until:
         later = time_after_period(period, ages, saved_by)
         unknowns = [later, *unknowns] if later.can_hide(limit) else unknowns
-    check = images.check(ever) if images else None
     if check:
         stated = {each.message for each in check.doubts}
         unknowns = [*check.doubts, *(each for each in unknowns if each.message not in stated)]
@@ -242,9 +245,9 @@ def _cause(
     on_image = images.verdict(age) if images else None
     if limit is not None and age.verdict(limit) is not Verdict.WITHIN:
         cause = cause_of(age, limit, archive)
-        label = "Also runs the image."
+        label = "The node also runs the image."
     elif images and on_image in {Verdict.OVER, Verdict.UNKNOWN}:
-        cause, label = images.cause(age), "Runs the image."
+        cause, label = images.cause(age), "The node runs the image."
     else:
         return None
     is_labelled = limit is not None and on_image is Verdict.OVER

@@ -6,15 +6,17 @@ doubt. For an earlier time the history is the only evidence, and a gap at that t
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from difflib import get_close_matches
 from enum import StrEnum
 from typing import Final
 
 from forecast.history.age_causes import AgeCause, why_not_rotated
-from forecast.history.archive import Archive
+from forecast.history.archive import Archive, is_same_uid
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge, Verdict
 from forecast.history.period import EPOCH, Period
 from forecast.history.unknowns import (
@@ -25,12 +27,13 @@ from forecast.history.unknowns import (
     unknowns_of,
 )
 from forecast.wording import counted
-from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.policy.due import is_requested
 from hooks.values import value_class
 
 _CLOCK_SKEW: Final = timedelta(minutes=5)
+_TYPO_SIMILARITY: Final = 0.8
 
 
 class ImageState(StrEnum):
@@ -64,13 +67,15 @@ class ImageUse:
         if self.state is ImageState.UNKNOWN:
             return f"Cannot tell whether any node{scope} still runs image {self.image}."
         if self.last is None:
-            return f"No node{scope} runs image {self.image}, and no known node has ever run it."
+            return (
+                f"No node{scope} runs image {self.image}, and the history has no node that ran it."
+            )
         last, when = self.last, f"at {period.moment(self.last.ended_by)}"
         if last.seen_at < last.ended_by:
             when = f"between {period.minute(last.seen_at)} and {period.moment(last.ended_by)}"
         return (
             f"Image {self.image} is gone{scope}. Its last {'known ' * (not self.is_last_certain)}node,"
-            f" {last.node.node_claim}, ended {when}."
+            f" {last.node.node_claim}, was deleted {when}."
         )
 
 
@@ -81,6 +86,9 @@ class ImageCheck:
     uses: Sequence[ImageUse]
     doubts: Sequence[Unknown]
     """The gaps that could hide a node that still runs one of the images."""
+    in_use: Counter[str]
+    """The number of running nodes with each image."""
+    next_step: str
 
     @property
     def verdict(self) -> Verdict:
@@ -91,8 +99,11 @@ class ImageCheck:
     def summary(self) -> Iterator[str]:
         """Yield sentences that point out a possible typo, and say where the images still run."""
         for use in self.uses:
-            if use.similar:
-                yield f"Is {use.image} a typo? The closest known images are {', '.join(use.similar)}."
+            if meant := " or ".join(use.similar):
+                yield f"{use.image} is not the exact ID of a known image. Did you mean {meant}?"
+        if self.in_use and any(u.similar or u.state is ImageState.NEVER_SEEN for u in self.uses):
+            counts = [f"{image} ({counted(n, 'node')})" for image, n in self.in_use.most_common()]
+            yield f"Images in use: {format_name_list(counts, 3)}."
         pools = Counter(age.pool or "(none)" for use in self.uses for age in use.running)
         if len(pools) > 1:
             counts = [f"{pool} {count:,}" for pool, count in pools.most_common()]
@@ -123,7 +134,7 @@ class ImageQuestion:
         return Verdict.WITHIN if self._has_ended(age) else Verdict.UNKNOWN
 
     def _has_ended(self, age: NodeAge) -> bool:
-        if age.state == RUNNING:
+        if age.state == RUNNING or self._is_listed(age):
             return False
         if age.ended_by < self.period.until:
             return True
@@ -131,6 +142,15 @@ class ImageQuestion:
             # A file may contain only some of the NodeClaims, so only the cluster's own list is proof.
             return not self._is_past and "NodeClaim" in self.archive.complete_kinds
         return not self._is_past or age.seen_at == age.ended_by
+
+    def _is_listed(self, age: NodeAge) -> bool:
+        claim = self.archive.fleet.claims.get(age.node.node_claim)
+        return claim is not None and is_same_uid(claim.name, claim.uid, age.node.uid)
+
+    def _is_requested(self, age: NodeAge) -> bool:
+        fleet = self.archive.fleet
+        pool, claim = fleet.node_pools.get(age.pool), fleet.claims.get(age.node.node_claim)
+        return bool(pool and claim and (claim.deleting or is_requested(pool, claim)))
 
     def _is_launched(self, age: NodeAge) -> bool:
         claim = self.archive.fleet.claims.get(age.node.node_claim)
@@ -145,19 +165,45 @@ class ImageQuestion:
         if not age.node.image_id:
             return AgeCause("ImageUnknown", "The image is not known (no status.imageID).")
         if self.verdict(age) is Verdict.UNKNOWN:
-            return AgeCause("EndNotObserved", "Ran the image, and the input does not show an end.")
+            return AgeCause(
+                "EndNotObserved",
+                "The history records a deletion, but the NodeClaim is still listed."
+                if self._is_listed(age)
+                else "The node ran the image, and the input does not show its deletion.",
+            )
         if age.drain_started_at is not None and age.drain_started_at <= self.period.until:
             since = f"The drain started at {self.period.moment(age.drain_started_at)}."
-            return AgeCause("Draining", "Still draining.", since)
+            return AgeCause("Draining", "The drain has not finished.", since)
         found = list(why_not_rotated(age, self.archive))
-        return AgeCause.of_all(found) if found else AgeCause("NotReplaced", "Not replaced yet.")
+        if self._is_past:
+            waiting = "The node was not yet replaced at that time."
+        elif self._is_requested(age):
+            waiting = "The rotation is requested, but has not finished."
+        else:
+            waiting = "Nobody has requested a rotation."
+        return AgeCause.of_all(found or [AgeCause("NotReplaced", waiting)])
 
     def check(self, ages: Sequence[NodeAge]) -> ImageCheck:
         """Return the answers. ``ages`` are the nodes of the whole history, up to the end of the period."""
         gaps = unknowns_of(self.archive, replace(self.period, since=EPOCH), ages)
         doubts = list(self._doubts(gaps))
-        uses = (self._use(image, ages, gaps, has_doubts=bool(doubts)) for image in self.images)
-        return ImageCheck(sorted(uses, key=lambda use: list(ImageState).index(use.state)), doubts)
+        uses = [self._use(image, ages, gaps, has_doubts=bool(doubts)) for image in self.images]
+        uses.sort(key=lambda use: list(ImageState).index(use.state))
+        running = [age for use in uses for age in use.running]
+        return ImageCheck(uses, doubts, _images_in_use(ages), self._next_step(running))
+
+    def _next_step(self, running: Sequence[NodeAge]) -> str:
+        if not running or self._is_past:
+            return ""
+        if not any(age.governed for age in running):
+            return "To write a RotationPolicy for these nodes, run `noderotation suggest`."
+        left = [age for age in running if age.governed and not self._is_requested(age)]
+        if not left:
+            return "To follow the requested rotations, run `noderotation status`."
+        pools = {age.pool for age in left}
+        images = sorted({f"--image {shlex.quote(age.node.image_id)}" for age in left})
+        target = pools.pop() if len(pools) == 1 else "--all-pools"
+        return f"To replace the nodes, run `noderotation rotate {target} {' '.join(images)}`."
 
     def _doubts(self, gaps: Sequence[Unknown]) -> Iterator[Unknown]:
         if "NodeClaim" in self.archive.missing_kinds:
@@ -184,9 +230,10 @@ class ImageQuestion:
         own = [age for age in ages if age.node.image_id == image]
         unnamed = [age for age in ages if not age.node.image_id]
         running = [age for age in own if self.verdict(age) is Verdict.OVER]
+        meant = [] if own else [each for each in _images_in_use(ages) if _is_form_of(image, each)]
         if running:
             state = ImageState.RUNNING
-        elif has_doubts or Verdict.UNKNOWN in map(self.verdict, (*own, *unnamed)):
+        elif has_doubts or meant or Verdict.UNKNOWN in map(self.verdict, (*own, *unnamed)):
             state = ImageState.UNKNOWN
         else:
             state = ImageState.GONE if own else ImageState.NEVER_SEEN
@@ -195,8 +242,19 @@ class ImageQuestion:
             any(_reaches(gap, last.ended_by) for gap in gaps if not gap.routine)
             or any(age.state != RUNNING and age.ended_by > last.ended_by for age in unnamed)
         )
-        similar = () if own else closest_names(image, {age.node.image_id for age in ages} - {""})
+        known = sorted({age.node.image_id for age in ages})
+        similar = () if own else meant[:3] or get_close_matches(image, known, 1, _TYPO_SIMILARITY)
         return ImageUse(image, state, running, last, is_certain, similar)
+
+
+def _images_in_use(ages: Sequence[NodeAge]) -> Counter[str]:
+    return Counter(age.node.image_id for age in ages if age.state == RUNNING and age.node.image_id)
+
+
+def _is_form_of(given: str, image: str) -> bool:
+    """Return whether ``given`` is the image's ID in another case, or with one end cut off."""
+    given, image = given.casefold().rstrip(".\u2026"), image.casefold()
+    return image.startswith(given) or image.endswith(given)
 
 
 def _reaches(gap: Unknown, at: datetime) -> bool:

@@ -17,7 +17,7 @@ _WORDS: Final[Mapping[str, str]] = {
     Outcome.DRIFTED: "replaced by Karpenter for drift",
     Outcome.INTERRUPTED: "interrupted",
     Outcome.DELETED: "deleted",
-    Outcome.UNKNOWN: "ended unobserved",
+    Outcome.UNKNOWN: "deleted for an unknown reason",
     NOT_RECORDED: "not recorded",
 }
 

@@ -40,8 +40,9 @@ _HIDING_ONLY_NEW_NODES: Final = frozenset(
     {model.NOT_RECORDING, model.NOT_OBSERVED, model.NOT_GOVERNED, model.UNCONFIRMED}
 )
 """The causes of gaps that can hide only nodes that were created within the gap."""
+_HISTORY_KINDS: Final = (names.RECORD_KIND, names.INVENTORY_KIND)
 _CONSEQUENCES: Final = {
-    names.RECORD_KIND: "nodes that ended may be missing",
+    names.RECORD_KIND: "deleted nodes may be missing",
     names.INVENTORY_KIND: "gaps in the history cannot be detected",
     "NodeClaim": "it is not known which nodes are running",
 }
@@ -105,7 +106,11 @@ def _missing_kinds(archive: Archive) -> Iterator[Unknown]:
     if archive.fleet.node_pools and not any(each.nodes for each in archive.inventories.values()):
         # All NodePools can be empty.
         missing -= {"NodeClaim"} if archive.inventories else set()
-    return (missing_kind(kind) for kind in _CONSEQUENCES if kind in missing)
+    if missing.issuperset(_HISTORY_KINDS):
+        missing.difference_update(_HISTORY_KINDS)
+        message = "The input has no history of deleted nodes. --help shows how to export it."
+        yield Unknown(MISSING_INPUT, message, objects=_HISTORY_KINDS)
+    yield from (missing_kind(kind) for kind in _CONSEQUENCES if kind in missing)
 
 
 def missing_kind(kind: str) -> Unknown:
@@ -115,14 +120,14 @@ def missing_kind(kind: str) -> Unknown:
 
 
 def _missing_claims(archive: Archive) -> Iterator[Unknown]:
-    """Yield a gap if the Nodes or the NodePools in the files show that NodeClaims were left out."""
+    """Yield a gap if the Nodes or the NodePools show that NodeClaims are missing."""
     fleet = archive.fleet
-    if "NodeClaim" in archive.complete_kinds:
-        return
     if nodes := [node.name for node in fleet.nodes_without_claim()]:
-        text = "The input has a Node but no NodeClaim for"
+        text = "There is a Node but no NodeClaim for"
         yield _about_nodes(MISSING_CLAIMS, text, nodes, timedelta.max)
-    elif pools := pools_lacking_claims(fleet.pools(), fleet.claims.values()):
+    elif "NodeClaim" not in archive.complete_kinds and (
+        pools := pools_lacking_claims(fleet.pools(), fleet.claims.values())
+    ):
         message = (
             f"The input lacks NodeClaims that these NodePools count: {format_name_list(pools)}."
         )
@@ -146,6 +151,8 @@ def _invalid_objects(archive: Archive, period: Period) -> Iterator[Unknown]:
 
 
 def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unknown]:
+    if archive.missing_kinds.issuperset(_HISTORY_KINDS):
+        return
     present = {*archive.fleet.node_pools, *(c.pool for c in archive.fleet.claims.values())} - {""}
     by_code: dict[str, list[PoolGap]] = defaultdict(list)
     for pool in sorted(present - set(archive.inventories)):
@@ -156,14 +163,15 @@ def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unkno
     if names.INVENTORY_KIND in archive.missing_kinds:
         by_code.pop(NO_INVENTORY, None)
     elif not archive.inventories and NO_INVENTORY not in by_code:
-        yield Unknown(NO_INVENTORY, "noderotation has not begun to record a history.")
+        yield Unknown(
+            NO_INVENTORY, "noderotation has recorded nothing yet, so deleted nodes are missing."
+        )
     for code, gaps in by_code.items():
         pools = _name_pools(gaps)
         message = (
-            f"No RotationPolicy governs {pools}, so nodes that ended there are not recorded."
-            " Use --pool to choose other NodePools."
+            f"No RotationPolicy selects {pools}, so nodes that are deleted there are not recorded."
             if code == NO_POLICY
-            else f"There is no NodeInventory for {pools}, so nodes that ended there may be missing."
+            else f"noderotation has no history for {pools}, so deleted nodes may be missing."
         )
         yield Unknown(code, message, _longest(gaps), _cut(gaps, period))
 
@@ -243,10 +251,10 @@ def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Peri
     of_pools = pools and f" of {pools}"
     if cause == model.NOT_RECORDING:
         ends = _describe_ends(gaps, period, "at", name_pools=bool(pools))
-        return f"The history begins {ends}. Nodes that ended earlier are missing."
+        return f"The history begins {ends}. Nodes that were deleted earlier are missing."
     if cause == model.PRUNED:
         ends = _describe_ends(gaps, period, "from before", name_pools=bool(pools))
-        return f"The retention has deleted records {ends}."
+        return f"noderotation no longer keeps the records {ends}."
     if cause == model.UNCONFIRMED:
         idle = min(gaps, key=lambda gap: gap.since)
         return (
@@ -259,11 +267,9 @@ def _describe_gaps(cause: str, gaps: Sequence[PoolGap], pools: str, period: Peri
     if len(spans) > 1:
         when = f"in {len(spans)} periods, the longest {when}"
     if cause == model.NOT_OBSERVED:
-        return f"noderotation was not observed running{pools and f' for {pools}'} {when}."
+        return f"noderotation may have been down{pools and f' for {pools}'} {when}."
     if cause == model.NOT_GOVERNED:
-        return (
-            f"No RotationPolicy governed {pools} {when}, so nodes that ended then may be missing."
-        )
+        return f"No RotationPolicy selected {pools} {when}, so nodes deleted then may be missing."
     return f"Records{of_pools} are missing {when} ({cause})."
 
 
@@ -303,7 +309,7 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
     bounded = [a for a in ages if a.state not in {RUNNING, NOT_RECORDED} and a.seen_at < a.ended_by]
     if bounded:
         longest = format_age(max(age.ended_by - age.seen_at for age in bounded))
-        text = f"The time of the end is uncertain, by up to {longest}, for"
+        text = f"The time of the deletion is uncertain, by up to {longest}, for"
         yield _about_nodes("EndNotObserved", text, (age.node.node_claim for age in bounded))
     if "NodeClaim" in archive.missing_kinds:
         return
@@ -320,7 +326,7 @@ def _lost_nodes(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> It
         and not archive.records_of(record.successor.node_claim, "")
     ]
     if successors:
-        text = "Only a rotation's record, which names the node as its successor, remains of"
+        text = "A rotation created the node, but nothing later is recorded, for"
         yield _about_nodes(SUCCESSOR_NOT_RECORDED, text, successors, timedelta.max)
 
 
@@ -371,4 +377,4 @@ def _merged(gaps: Iterable[PoolGap]) -> list[tuple[datetime, datetime]]:
 
 def _name_pools(gaps: Iterable[PoolGap]) -> str:
     pools = sorted({gap.pool for gap in gaps})
-    return f"NodePool{'s' * (len(pools) > 1)} {format_name_list(pools, _MAX_NAMES)}"
+    return f"NodePool{'s' * (len(pools) > 1)} {format_name_list(pools)}"

@@ -261,4 +261,6 @@ def _key_of(item: Json) -> tuple[object, object]:
 def _describe_error(error: Exception) -> str:
     if isinstance(error, ReadTimeoutError | TooSlowError):
         return "the request timed out"
+    if isinstance(error.__cause__, OSError) and error.__cause__.strerror:
+        return error.__cause__.strerror
     return " ".join(str(error).split()) or type(error).__name__

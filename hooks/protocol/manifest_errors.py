@@ -174,7 +174,8 @@ def _error_message(detail: ErrorDetails, fields: Fields, root: tuple[str, ...]) 
         return f"{message}, but has {len(value)} characters"
     if detail["type"] == "label":
         return _invalid_label_message(message, value)
-    suggest = _SUGGESTERS.get(detail["type"])
+    is_end = (detail["type"], name) == ("instant", "end")
+    suggest = suggestions.end_hint if is_end else _SUGGESTERS.get(detail["type"])
     return message if suggest is None else invalid_value_message(message, value, suggest(value))
 
 

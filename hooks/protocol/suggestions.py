@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import date, timedelta
 from difflib import get_close_matches
 from types import MappingProxyType
 from typing import Final
@@ -219,6 +219,15 @@ def timestamp_hint(value: object) -> str:
         return ""
     offset = f"{match[5]}:{match[6]}" if match[5] else "Z"
     return f"write {match[1]}T{match[2] or '00:00'}{match[3] or ':00'}{offset}"
+
+
+def end_hint(value: object) -> str:
+    """Suggest a timestamp for the end of a period. A bare date is taken as the period's last day."""
+    try:
+        following = date.fromisoformat(_normalize(value)) + timedelta(days=1)
+    except (ValueError, OverflowError):
+        return timestamp_hint(value)
+    return f"to include that whole day, write {following}T00:00:00Z"
 
 
 def boolean_hint(value: object) -> str:

@@ -19,6 +19,7 @@ from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from noderotation.console import print_result
+from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 
@@ -29,7 +30,7 @@ _FAILURE_PAUSE_NOTE: Final = (
 
 
 @click.command(name="abort")
-@click.argument("pool")
+@one_pool_flags
 @click.option("--claim", metavar="NAME", help="Abort only the rotation of this NodeClaim.")
 @cluster_flags
 def command(*, pool: str, claim: str | None, access: Access, output: str) -> None:

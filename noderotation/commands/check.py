@@ -27,20 +27,23 @@ def command(*, source: Source, strict: bool, output: str) -> None:
     """Check whether the maintenance windows leave enough time to rotate every node before it expires.
 
     The command reads RotationPolicies, NodePools and NodeClaims from the given files, or from the cluster
-    if you give no file. The output shows when nodes become due for rotation, how many rotations fit in a
+    if you give no file. The output shows when nodes are rotated, how many rotations fit in a
     window, how long nodes live, and any problems.
 
     The command also suggests NodePool disruption budgets that pause consolidation during the windows.
     """
     now = parse_at_flag(source.at)
     inputs = read_inputs(source)
-    if source.files and (lacking := pools_lacking_claims(inputs.pools, inputs.claims)):
+    lacking = pools_lacking_claims(inputs.pools, inputs.claims, inputs.node_pool_labels)
+    if source.files and lacking:
         print_caveat(
             "Cannot tell whether the existing nodes are rotated in time, because the files lack"
-            f" NodeClaims of these NodePools: {format_name_list(lacking)}."
+            f" NodeClaims of these NodePools: {format_name_list(lacking)}. Also pass a file with the"
+            " output of `kubectl get nodeclaims -o json`."
         )
     check_report = build_check_report(inputs, now)
     advice = consolidation_advice(inputs, now)
-    print_result(output, as_json(check_report, advice), as_text(check_report, advice))
+    text = as_text(check_report, advice, has_nodes=bool(inputs.claims))
+    print_result(output, as_json(check_report, advice), text)
     if check_report.is_fatal or (strict and not check_report.is_clean):
         raise click.exceptions.Exit(1)

@@ -17,7 +17,7 @@ from noderotation.console import print_result, print_text
 from noderotation.doctor.checks import run_checks
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Result, Status
-from noderotation.flags.shared import cluster_flags
+from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.inputs.access import Access
 
 EXIT_FAILED: Final = 1
@@ -48,6 +48,10 @@ def _account(_context: click.Context, _flag: click.Parameter, value: str) -> str
 
 @click.command(name="doctor")
 @click.argument("nodepools", nargs=-1, metavar="[NODEPOOL]...")
+@click.option(
+    "--pool", "more", metavar="NODEPOOL", multiple=True, help="The same as the argument NODEPOOL."
+)
+@grouped("nodepools", lambda nodepools, more: (*nodepools, *more))
 @click.option(
     "--namespace",
     envvar="NODEROTATION_NAMESPACE",

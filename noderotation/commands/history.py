@@ -51,7 +51,7 @@ def command(
     outcomes: tuple[str, ...],
     output: str,
 ) -> None:
-    """Show which nodes were rotated, which attempts failed, and which nodes ended without a rotation.
+    """Show which nodes were rotated, which attempts failed, and which nodes were deleted otherwise.
 
     The command reads the RotationRecords in the given files. If you give no file, it reads your cluster.
     It does not change anything.

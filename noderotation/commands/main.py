@@ -42,6 +42,11 @@ COMMANDS: Final = MappingProxyType(
     }
 )
 """The name and summary of each subcommand, in the order in which the help lists them."""
+_INSTEAD: Final = {
+    "pause --until": "Say how long to pause, such as --for 4d.",
+    "resume --all-pools": "To end a pause, run `noderotation pause --all-pools --cancel`.",
+}
+"""What to write in place of an option that users expect a subcommand to have."""
 
 
 class Commands(click.Group):
@@ -71,6 +76,10 @@ class Commands(click.Group):
         except click.ClickException as error:
             from noderotation.wrapping import fit_lines, terminal_width  # noqa: PLC0415
 
+            if isinstance(error, click.NoSuchOption):
+                tried = f"{ctx.invoked_subcommand} {error.option_name}"
+                if tried in _INSTEAD:
+                    error = click.UsageError(f"There is no `{tried}`. {_INSTEAD[tried]}", error.ctx)
             # click would print the error without wrapping it.
             error.show(shown := io.StringIO())
             for line in fit_lines(shown.getvalue().splitlines(), terminal_width(err=True)):

@@ -8,7 +8,8 @@ from datetime import datetime, timedelta
 
 import click
 
-from forecast.pause import PauseEffects, expiring_later, pause_effects
+from forecast.nodepool_budgets import parse_disruption
+from forecast.pause import PauseEffects, expiring_later, open_disruptions, pause_effects
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.parsing import parse_named
@@ -16,6 +17,7 @@ from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from hooks.values import value_class
 from noderotation.console import to_json
 from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
@@ -92,15 +94,18 @@ def command(
         )
         return
     if request.until is None:
-        blocks.append(
-            "`noderotation status` shows when the next rotation starts, or what blocks it."
-        )
+        blocks.append("To see when the next rotation starts, run `noderotation status`.")
     else:
-        blocks += [*effect_blocks(effects), *(f"note: {note}" for note in notes)]
+        blocks += [
+            *effect_blocks(changes, effects, request.until),
+            *(f"note: {note}" for note in notes),
+        ]
         if not request.dry_run:
             has_longer = any(each.pool.freeze != request.until for each in changes)
-            which = "every pause, also the longer one" if has_longer else "the pause early"
-            blocks.append(f"To end {which}: `noderotation pause {pool or '--all-pools'} --cancel`")
+            which = "all of these pauses" if has_longer else "the pause early"
+            blocks.append(
+                f"To end {which}, run `noderotation pause {pool or '--all-pools'} --cancel`."
+            )
     click.echo(
         "\n".join(screen_lines(blocks if everything else fit_to_screen(blocks))[len(head) :])
     )
@@ -114,7 +119,9 @@ def _write(cluster: AdminClient, only: str | None, request: _Request) -> list[Fr
         pool, until = parse_named(parse_nodepool, "NodePool", nodepool), request.until
         keeps = until is not None and not request.shorten and is_frozen(pool, until)
         before = pool.freeze if is_frozen(pool, request.now) else None
-        changes[pool.name] = FreezeChange(pool if keeps else replace(pool, freeze=until), before)
+        pool = pool if keeps else replace(pool, freeze=until)
+        reasons = open_disruptions(pool, parse_disruption(nodepool), request.now)
+        changes[pool.name] = FreezeChange(pool, before, tuple(reasons))
         if keeps or request.dry_run:
             return {}
         return {names.FREEZE: format_timestamp(until) if until else None}
@@ -137,7 +144,12 @@ def _forecast(
         claims = (parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims())
         effects = pause_effects(frozen, claims, now)
         fleet = read_all_pools(Listing(cluster.connection, notes, REQUIRED_KINDS)).fleet
-        return replace(effects, expiring_later=expiring_later(fleet, frozen, now))
+        has_policy = any(
+            resolve_governance(fleet.policies, p.labels).kind is not GovernanceKind.NONE
+            for p in frozen.values()
+        )
+        later = expiring_later(fleet, frozen, now)
+        return replace(effects, expiring_later=later, has_policy=has_policy)
     except Exception as error:  # noqa: BLE001 - the pause is set, so the command must not look failed
         when = "during" if effects is None else "after"
         notes.append(f"Cannot tell which nodes will expire {when} the pause: {error}")

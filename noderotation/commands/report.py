@@ -63,7 +63,7 @@ def _parse_images(_: click.Context, _flag: click.Parameter, texts: Sequence[str]
     metavar="ID",
     multiple=True,
     callback=_parse_images,
-    help="Show which nodes still run this machine image, or when the last one ended. Repeatable.",
+    help="Show which nodes still run this machine image, or when the last one was deleted. Repeatable.",
 )
 @click.option(
     "--cluster-name",
@@ -89,7 +89,7 @@ def command(
 ) -> None:
     """Show whether any node was older than a limit, or still runs an old machine image.
 
-    The report covers the nodes that ended in the period and the nodes that are running, and states what
+    The report covers the nodes that were deleted in the period or are running, and states what
     the history cannot show. The command reads the given files. If you give no file, it reads your cluster.
 
     The exit status is 1 if a node was older than --max-age, or still runs an --image. It is 3 if no such
@@ -97,7 +97,7 @@ def command(
     """
     notes: list[str] = []
     is_about_ages = limit is not None or not images
-    whole, now = read_archive(source, notes, needs_history=is_about_ages)
+    whole, now = read_archive(source, notes, needs_history=is_about_ages, with_nodes=bool(images))
     if cluster_name:
         whole = replace(whole, origin=f"cluster {cluster_name} ({whole.origin})")
     archive = scope.narrow(whole)
@@ -107,9 +107,7 @@ def command(
     if is_about_ages and scope.since is None and period.until - period.since < _DEFAULT_PERIOD:
         notes.append("The period is shorter than 30d, because the complete history begins later.")
     if "NodePool" in archive.missing_kinds and not scope.pools:
-        notes.append(
-            "Without NodePools in the input, a NodePool with no nodes and no history is not covered."
-        )
+        notes.append("The input has no NodePools, so the report may leave out an empty NodePool.")
 
     def find_blockers(claims: frozenset[str]) -> Mapping[str, BlockedBy]:
         # What blocks a rotation now does not explain a period that has ended earlier.

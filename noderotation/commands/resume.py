@@ -25,6 +25,7 @@ from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
 from hooks.values import value_class
 from noderotation.console import print_result
+from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 from noderotation.output.pause import describe_end
@@ -53,7 +54,7 @@ class Resumption:
 
 
 @click.command(name="resume")
-@click.argument("pool")
+@one_pool_flags
 @click.option(
     "--skip-verification",
     is_flag=True,
@@ -142,9 +143,9 @@ def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
 
 def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
     lines = [f"NodePool {pool}: {cause}" for cause in resumption.causes]
-    if not resumption.causes:
+    if not resumption.causes and resumption.freeze is None:
         unchanged = "" if resumption.annotations else ", so nothing was changed"
-        lines.append(f"NodePool {pool} is not halted{unchanged}.")
+        lines.append(f"NodePool {pool} is not halted by a failure{unchanged}.")
     skip, remove = ("Would skip", "Would remove") if dry_run else ("Skipped", "Removed")
     lines += [
         f"{skip} the verification of the rotation of NodeClaim {claim}."
@@ -160,7 +161,7 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
         lines.append(_CANARY_NOTE)
     if resumption.freeze is not None:
         lines.append(
-            f"A user has paused the NodePool {describe_end(resumption.freeze)}. To end that pause, run"
+            f"NodePool {pool} is still paused {describe_end(resumption.freeze)}. To end the pause, run"
             f" `noderotation pause {pool} --cancel`."
         )
     elif not resumption.annotations:

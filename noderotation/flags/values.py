@@ -42,7 +42,11 @@ def duration_flag(
     """Return a flag for a duration. The message ``problem`` is formatted with the value and the bounds."""
 
     def parse(text: str) -> timedelta:
-        span = parse_flag_duration(text)
+        try:
+            span = parse_flag_duration(text)
+        except ValueError:
+            message = f"{format_value(text)} is not a duration such as 30m, 2h or 1d12h."
+            raise ValueError(message) from None
         if not least <= span <= most:
             raise ValueError(problem.format(text, *map(format_human_duration, (least, most))))
         return span

@@ -1,6 +1,6 @@
 """Connect to the cluster that the user has selected.
 
-If the cluster is unreachable, a command prints a one-line error and exits with status 1. If the given
+If the cluster is unreachable, a command prints an error and exits with status 1. If the given
 kubeconfig is unusable, the command exits with status 2.
 """
 
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from hooks.cluster.errors import ClusterError, NotConfigured
+from hooks.cluster.errors import ClusterError, NotConfigured, Unavailable
 from noderotation.console import InputError, print_note
 
 if TYPE_CHECKING:
@@ -42,5 +42,8 @@ class Access:
         try:
             with client as cluster:
                 yield cluster
+        except Unavailable as error:
+            advice = "Check that `kubectl get nodepools` works, and run the command again."
+            raise click.ClickException(f"{str(error).rstrip('.')}. {advice}") from error
         except ClusterError as error:
             raise click.ClickException(str(error)) from error

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from typing import Final, TypeVar
 
 from forecast.inputs import Inputs, Note
@@ -72,7 +73,13 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
         details = "".join(f" {note}" for note in (*ignored, *notes))
         raise InputError(f"{', '.join(source.files)}: No {names.POLICY_KIND} was found.{details}")
     notes += source.subfolder_notes()
-    return _parse_inputs(by_kind, [*ignored, *map(Note, notes)])
+    nodes = {_metadata_name(d.value): d.value for d in objects if d.value.get("kind") == "Node"}
+    labels = (
+        text_at(mapping_at(node, "metadata"), "labels", names.NODEPOOL_LABEL)
+        for node in nodes.values()
+    )
+    inputs = _parse_inputs(by_kind, [*ignored, *map(Note, notes)])
+    return replace(inputs, node_pool_labels=tuple(labels))
 
 
 def inputs_of(objects: Iterable[Document]) -> Inputs:
@@ -96,7 +103,8 @@ def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], l
         kind = _checked_kind(document)
         if kind in by_kind:
             repeated[kind] += _add(by_kind[kind], document, kind)
-        else:
+        # An object with a UID comes from a dump, in which other kinds are no mistake.
+        elif not (kind and text_at(document.value, "metadata", "uid")):
             ignored[
                 f"of kind {kind}" if kind else f"without a kind in {document.source}", kind
             ] += 1

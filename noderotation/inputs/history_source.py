@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
@@ -39,18 +39,20 @@ _HISTORY_KINDS: Final = frozenset({names.INVENTORY_KIND, names.RECORD_KIND})
 
 
 def read_archive(
-    source: Source, notes: list[str], *, needs_history: bool = True
+    source: Source, notes: list[str], *, needs_history: bool = True, with_nodes: bool = False
 ) -> tuple[Archive, datetime]:
     """Return the archive and the time that counts as now, and append any remarks to ``notes``.
 
     Raise ClickException if reading fails, or with ``needs_history`` if the cluster offers no history.
     """
     source.start()  # An invalid --at is reported before anything is read.
+    # A Node can outlive its NodeClaim. It is created later, so the Nodes are read first.
+    kinds = {"Node": resources.NODES, **_KINDS} if with_nodes else _KINDS
     with gc_disabled():
         archive = (
             _from_files(source, notes)
             if source.files
-            else _from_cluster(source, notes, needs_history=needs_history)
+            else _from_cluster(source, kinds, notes, needs_history=needs_history)
         )
     now = source.start()
     # A dump shows nothing about the time after it was taken.
@@ -85,19 +87,32 @@ def _from_files(source: Source, notes: list[str]) -> Archive:
     return archive
 
 
-def _from_cluster(source: Source, notes: list[str], *, needs_history: bool) -> Archive:
+def _from_cluster(
+    source: Source,
+    kinds: Mapping[str, resources.Resource],
+    notes: list[str],
+    *,
+    needs_history: bool,
+) -> Archive:
     complete: set[str] = set()
     with source.connect() as cluster:
-        documents = _list_all(cluster.connection, complete, notes, needs_history=needs_history)
+        documents = _list_all(
+            cluster.connection, kinds, complete, notes, needs_history=needs_history
+        )
         origin = filter(None, ("cluster", cluster.name, "at", cluster.connection.host))
         return parse_archive(documents, " ".join(origin), complete)
 
 
 def _list_all(
-    connection: Connection, complete: set[str], notes: list[str], *, needs_history: bool
+    connection: Connection,
+    kinds: Mapping[str, resources.Resource],
+    complete: set[str],
+    notes: list[str],
+    *,
+    needs_history: bool,
 ) -> Iterator[Document]:
     """Yield the objects of all kinds, and add each kind that could be listed to ``complete``."""
-    for kind, resource in _KINDS.items():
+    for kind, resource in kinds.items():
         implied = {"kind": kind, "apiVersion": resource.api_version}
         try:
             for item in connection.items(resource.collection_path()):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
 from itertools import groupby
 from typing import Final
@@ -15,8 +15,10 @@ from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.windows import HORIZON, occurrences
-from noderotation.output.consolidation_advice import Advice
+from noderotation.output.consolidation_advice import Advice, advice_lines
+from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.output.members import finding_fields
+from noderotation.wrapping import fit_lines, terminal_width
 
 _CLOCK_CHANGES: Final = 4
 """The most windows in a year whose length changes in the same way because of daylight saving time."""
@@ -76,38 +78,57 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
     }
 
 
-def as_text(report: Report, advice: Sequence[Advice]) -> str:
+def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str:
     """Return the report of ``noderotation check`` as human-readable text.
 
     The text starts with the rotation schedule and the problems of each NodePool that has a RotationPolicy.
     All other problems follow, then informational notes, the advice on consolidation, and a summary line.
+    In a long text, fatal findings move to the end, so that they stay on the screen.
     """
-    blocks = [_nodepool_lines(entry, report.rows) for entry in report.figures]
+    alike = defaultdict(list)
+    for entry in report.figures:
+        codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
+        alike[entry.policy, _describe_schedule(entry, codes)].append(entry.pool)
+    blocks = [_nodepool_lines(pools, *key, report.rows) for key, pools in alike.items()]
     governed_pools = {entry.pool for entry in report.figures}
-    other_rows = [row for row in report.rows if row.pool not in governed_pools or not row.pool]
-    blocks += [
-        [subject, *map(_format_finding, rows)] for subject, rows in groupby(other_rows, _subject_of)
+    blocks += _by_subject(
+        row for row in report.rows if row.pool not in governed_pools or not row.pool
+    )
+    blocks += [[f"note: {note}" for note in report.notes], advice_lines(advice)]
+    if has_nodes and report.figures:
+        blocks.append(
+            ["This check does not look for blocked nodes. To find them, run `noderotation plan`."]
+        )
+    if sum(1 for block in blocks for _ in fit_lines(block, terminal_width())) >= SCREEN_HEIGHT:
+        blocks.sort(key=lambda block: any(line.startswith("  FATAL") for line in block))
+    return "\n".join([*(line for block in blocks for line in block), _summary_line(report)])
+
+
+def _by_subject(rows: Iterable[Row]) -> list[list[str]]:
+    return [[subject, *map(_format_finding, own)] for subject, own in groupby(rows, _subject_of)]
+
+
+def _nodepool_lines(
+    pools: list[str], policy: str, sentences: Sequence[str], rows: list[Row]
+) -> list[str]:
+    own_rows = [row for row in rows if row.pool in pools]
+    names = ", ".join(f'"{pool}"' for pool in pools)
+    findings = [line for block in _by_subject(own_rows) for line in block]
+    subject = f"NodePools {names} use" if pools[1:] else f"NodePool {names} uses"
+    return [
+        f'{subject} RotationPolicy "{policy}".',
+        *(f"  {sentence}" for sentence in sentences),
+        *(findings if pools[1:] else findings[1:]),
     ]
-    blocks += [[f"note: {note}"] for note in report.notes]
-    blocks += [one.as_lines() for one in advice]
-    blocks.append([_summary_line(report)])
-    return "\n".join(line for block in blocks for line in block)
 
 
-def _nodepool_lines(entry: PoolSchedule, rows: list[Row]) -> list[str]:
-    own_rows = [row for row in rows if row.pool == entry.pool]
-    codes = {row.finding.code for row in own_rows}
-    sentences = (
+def _describe_schedule(entry: PoolSchedule, codes: set[str]) -> tuple[str, ...]:
+    return (
         _describe_obstacle(entry, codes) or _describe_sufficiency(entry, codes),
         *_describe_age(entry),
         _describe_capacity(entry),
         *(() if codes & _NO_ROTATION else _describe_life(entry)),
     )
-    return [
-        f'NodePool "{entry.pool}" uses RotationPolicy "{entry.policy}".',
-        *(f"  {sentence}" for sentence in sentences),
-        *map(_format_finding, own_rows),
-    ]
 
 
 def _describe_obstacle(entry: PoolSchedule, codes: set[str]) -> str | None:
@@ -143,25 +164,23 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
     if entry.last_windows > 0 and lifetime is not None:
-        left = (
-            f"{format_human_duration(schedule.window_lead + schedule.max_rotation_time)} before it expires"
-            if schedule.continuous
-            else f"when it has {counted(entry.last_windows, 'usable window')} left"
-        )
-        expiry = f"It expires when its age reaches {format_human_duration(lifetime)}"
-        yield f"A node becomes due for rotation {left}. {expiry}."
+        last = f"{entry.last_windows} windows" if entry.last_windows > 1 else "window"
+        if schedule.continuous:
+            last = format_human_duration(schedule.window_lead + schedule.max_rotation_time)
+        expiry = f"it expires at the age of {format_human_duration(lifetime)}"
+        yield f"A node is rotated in the last {last} before {expiry}."
         return
     if not entry.expire_after_valid or (age is not None and age <= ZERO):
         return
     if age is None:
         yield "To rotate these nodes, set ageThreshold to a duration or run `noderotation rotate`."
         return
-    sentence = f"A node becomes due for rotation when its age reaches {format_human_duration(age)}"
+    sentence = f"A node can be rotated from the age of {format_human_duration(age)}"
     if lifetime is not None:
         if not schedule.continuous and schedule.chances is not None and schedule.chances > 0:
             windows = counted(schedule.chances, "window")
             sentence += f". The node then has at least {windows} for its rotation,"
-        sentence += f" and expires when its age reaches {format_human_duration(lifetime)}"
+        sentence += f" and expires at the age of {format_human_duration(lifetime)}"
     yield f"{sentence}."
 
 
@@ -185,11 +204,11 @@ def _describe_capacity(entry: PoolSchedule) -> str:
     """Return sentences about how many rotations fit in a window, and how often a window opens."""
     schedule = entry.schedule
     rotations = counted(schedule.capacity, "rotation")
-    longest = f"One rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
+    longest = f"A slow rotation can take up to {format_human_duration(schedule.max_rotation_time)}."
     if schedule.continuous:
         return f"The windows never close, and {rotations} can start each day. {longest}"
     period = format_human_duration(schedule.period)
-    return f"{_describe_starts(entry)} Windows open at most {period} apart. {longest}"
+    return f"At the usual speed, {_describe_starts(entry)} Windows open at most {period} apart. {longest}"
 
 
 def _describe_starts(entry: PoolSchedule) -> str:
@@ -216,7 +235,7 @@ def _starts_in(length: timedelta, schedule: Schedule) -> int:
 
 
 def _subject_of(row: Row) -> str:
-    return f"NodePool {row.pool}" if row.pool else f"policy {row.policy}"
+    return f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
 
 
 def _format_finding(row: Row) -> str:

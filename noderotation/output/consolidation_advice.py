@@ -7,7 +7,8 @@ The advice is not a finding, so it does not affect the exit status.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Final
 
@@ -57,18 +58,23 @@ class Advice:
             "budgets": self.budgets,
         }
 
-    def as_lines(self) -> list[str]:
-        """Return the explanation, followed by the YAML to put into the NodePool."""
-        subject = (
-            f'the NodePools of policy "{self.policy}"'
-            if self.pool is None
-            else f'NodePool "{self.pool}"'
+
+def advice_lines(advice: Iterable[Advice]) -> list[str]:
+    """Return each distinct explanation once, followed by the YAML to put into the NodePools."""
+    subjects = defaultdict(list)
+    for one in advice:
+        manifest = ["spec:", "  disruption:", "    budgets:"] if one.budgets else []
+        manifest += [f"      - {yaml_line(each, _KNOWN_WORD.fullmatch)}" for each in one.budgets]
+        subjects[*one.sentences, *manifest].append(
+            f'the NodePools of policy "{one.policy}"'
+            if one.pool is None
+            else f'NodePool "{one.pool}"'
         )
-        manifest = ["spec:", "  disruption:", "    budgets:"] if self.budgets else []
-        manifest += [
-            f"      - {yaml_line(budget, _KNOWN_WORD.fullmatch)}" for budget in self.budgets
-        ]
-        return [f"Advice for {subject}:", *(f"  {line}" for line in (*self.sentences, *manifest))]
+    return [
+        line
+        for body, names in subjects.items()
+        for line in (f"Advice for {', '.join(names)}:", *(f"  {each}" for each in body))
+    ]
 
 
 def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from datetime import UTC, datetime
 
 from forecast.pause import PauseEffects
@@ -23,6 +23,8 @@ class FreezeChange:
 
     pool: Pool
     before: ParsedTime
+    disruptions: Sequence[str]
+    """The reasons other than expiry for which Karpenter can still drain nodes."""
 
 
 def describe_end(freeze: ParsedTime) -> str:
@@ -42,9 +44,7 @@ def change_sentences(
     for end, members in groups.items():
         if not members:
             continue
-        pools = f"NodePool {members[0]}"
-        if len(members) > 1:
-            pools = f"{len(members)} NodePools ({format_name_list(members)})"
+        pools = _pools(members)
         if end is None:
             yield f"There is no pause to end in {pools}."
         elif until is None:
@@ -59,17 +59,21 @@ def change_sentences(
             )
 
 
-def effect_blocks(effects: PauseEffects | None) -> Iterator[Block]:
+def effect_blocks(
+    changes: Sequence[FreezeChange], effects: PauseEffects | None, until: datetime
+) -> Iterator[Block]:
     """Yield which nodes expire, and what else the pause does not stop."""
+    reasons = sorted({reason for each in changes for reason in each.disruptions}, reverse=True)
     if effects is not None:
+        if not effects.has_policy:
+            which = "this NodePool" if len(changes) == 1 else "these NodePools"
+            yield f"The pause has no effect yet, because no RotationPolicy selects {which}."
+        longer = [each.pool.name for each in changes if each.pool.freeze != until]
+        if own := {each.pool.name for each in changes}.difference(longer):
+            yield _describe_expiries(effects, own, f"the {'new ' * bool(longer)}pause")
+        if longer:
+            yield _describe_expiries(effects, longer, f"the longer pause of {_pools(longer)}")
         later = effects.expiring_later or ()
-        count = counted(len(effects.expiring), "node") if effects.expiring else "No node"
-        yield f"{count} will expire during the pause." + (
-            f" {counted(len(later), 'node')} will expire after it, because the pause leaves too"
-            " little time for a rotation."
-            if later
-            else ""
-        )
         rows = [
             (claim.name, claim.pool, local(deadline(claim), UTC), f"{when} the pause")
             for when, claims in (("during", effects.expiring), ("after", later))
@@ -77,19 +81,40 @@ def effect_blocks(effects: PauseEffects | None) -> Iterator[Block]:
         ]
         yield Table("node", ("NODECLAIM", "NODEPOOL", "EXPIRES", "WHEN"), rows, spare=("NODEPOOL",))
         if effects.draining:
-            yield f"Already draining, which cannot be stopped: {_names(effects.draining)}."
+            yield f"These nodes are already draining, which cannot be stopped: {_names(effects.draining)}."
         if effects.waiting:
             yield (
-                f"Rotations in progress stop before the drain: {_names(effects.waiting)}. An old node"
-                " that is cordoned stays so until the rotation continues or times out."
+                f"The rotations of these nodes stop before the drain: {_names(effects.waiting)}. Those"
+                " nodes can stay cordoned meanwhile."
             )
-        if effects.drifted:
+        if effects.drifted and "drift" in reasons:
             yield f"Karpenter may replace {counted(len(effects.drifted), 'Drifted node')} during the pause."
-    yield (
-        "Karpenter is not paused: it still finishes drains, and replaces nodes for expiry, drift and"
-        ' consolidation. To stop drift and consolidation, add {nodes: "0"} to the NodePool\'s'
-        " spec.disruption.budgets."
-    )
+    unpaused = "Karpenter is not paused, so it still expires nodes and finishes drains."
+    if reasons:
+        pools = _pools([each.pool.name for each in changes if each.disruptions])
+        yield (
+            f"{unpaused} It can also replace nodes for {' or '.join(reasons)} in {pools}."
+            " To stop those replacements, see docs/holidays.md."
+        )
+    else:
+        yield f"{unpaused} Your NodePool settings already block drift and consolidation."
+
+
+def _describe_expiries(effects: PauseEffects, pools: Container[str], pause: str) -> str:
+    during = sum(claim.pool in pools for claim in effects.expiring)
+    text = f"{counted(during, 'node') if during else 'No node'} will expire during {pause}."
+    if later := sum(claim.pool in pools for claim in effects.expiring_later or ()):
+        text += (
+            f" {counted(later, 'node')} will expire afterwards, because the pause leaves too little time"
+            " for a rotation."
+        )
+    return text
+
+
+def _pools(names: Sequence[str]) -> str:
+    if len(names) == 1:
+        return f"NodePool {names[0]}"
+    return f"{len(names)} NodePools ({format_name_list(names)})"
 
 
 def pause_json(changes: Sequence[FreezeChange], effects: PauseEffects | None) -> dict[str, object]:

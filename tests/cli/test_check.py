@@ -37,23 +37,26 @@ NodePool's existing budgets.
         - {{nodes: "10%"}}
         - {{nodes: "0", reasons: [Underutilized], schedule: "0 17 * * {days}", duration: "5h37m"}}
 """
-LONGEST = "One rotation can take up to 1h17m."
-CAPACITY = f"  10 rotations can start in each window. Windows open at most 4d apart. {LONGEST}"
+LONGEST = "A slow rotation can take up to 1h17m."
+CAPACITY = (
+    f"  At the usual speed, 10 rotations can start in each window. "
+    f"Windows open at most 4d apart. {LONGEST}"
+)
 SUFFICIENT = "  The maintenance windows leave enough time to rotate the nodes before they expire."
 AT_RISK = (
     "  The maintenance windows may not leave enough time to rotate every node before it expires. "
     "See the warnings below."
 )
 CALENDAR = f"""\
-  A node becomes due for rotation when it has 2 usable windows left. It expires when its age reaches 14d.
+  A node is rotated in the last 2 windows before it expires at the age of 14d.
 {CAPACITY}
   Nodes live 7d on average, so they are replaced 2.0 times as often as with Karpenter alone.
   To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average. \
 A new expireAfter drifts the existing nodes, so Karpenter may replace them at once."""
 AGES = (
-    "  A node becomes due for rotation when its age reaches 5d22h43m. The node then has at least 2 windows "
+    "  A node can be rotated from the age of 5d22h43m. The node then has at least 2 windows "
     "for its rotation, and expires "
-    "when its age reaches 14d."
+    "at the age of 14d."
 )
 
 POLICY = """
@@ -169,7 +172,8 @@ def test_the_fatal_example() -> None:
     assert result.stdout == (
         'NodePool "api" uses RotationPolicy "api".\n'
         "  The maintenance windows are not sufficient. See the fatal finding below.\n"
-        f"  10 rotations can start in each window. Windows open at most 7d apart. {LONGEST}\n"
+        f"  At the usual speed, 10 rotations can start in each window. "
+        f"Windows open at most 7d apart. {LONGEST}\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
         f"{ADVICE.format(weekly='5h37m', days='fri')}"
         "Found 1 fatal finding, 0 warnings. NodePools with a fatal finding are not rotated.\n"
@@ -210,7 +214,7 @@ def test_the_second_window_of_two_is_named() -> None:
     second = "{timezone: UTC, days: [Mon], start: 7:5, end: 08:00}"
     broken = policy().replace("06:00}]", f"06:00}}, {second}]")
     lines = told(broken, pool())
-    assert lines[0] == "policy api"
+    assert lines[0] == "RotationPolicy api"
     assert lines[1].startswith("  FATAL   PolicyInvalid: spec.maintenanceWindows[1].start ")
     assert lines[2:] == [
         "note: NodePool api is not rotated, because its policy api is invalid.",
@@ -364,11 +368,11 @@ def test_a_policy_without_any_nodepool() -> None:
     poor = policy().replace("spec:", "spec:\n  minRotationChances: 1")
     lines = told(poor)
     assert [*lines[:4], lines[-1]] == [
-        "policy api",
+        "RotationPolicy api",
         "  warning KBelowTwo: " + K_BELOW_TWO,
         (
-            "note: The windows of policy api cannot be checked without a NodePool. If you check files, "
-            "pass the NodePool manifest too."
+            "note: The maintenance windows cannot be checked without a NodePool. Also pass a file "
+            "with the output of `kubectl get nodepools -o yaml`."
         ),
         'Advice for the NodePools of policy "api":',
         "Found 0 fatal findings, 1 warning, 1 note.",
@@ -400,7 +404,7 @@ def test_a_nodepool_whose_nodes_never_expire() -> None:
     ]
     explicit = policy().replace("spec:", "spec:\n  ageThreshold: 240h")
     assert told(explicit, pool().replace("336h", "Never"))[2:4] == [
-        "  A node becomes due for rotation when its age reaches 10d.",
+        "  A node can be rotated from the age of 10d.",
         CAPACITY,
     ]
 
@@ -412,10 +416,7 @@ def test_windows_that_never_close() -> None:
     )
     assert told(always, pool())[1:4] == [
         SUFFICIENT,
-        (
-            "  A node becomes due for rotation when its age reaches 13d22h41m "
-            "and expires when its age reaches 14d."
-        ),
+        ("  A node can be rotated from the age of 13d22h41m and expires at the age of 14d."),
         f"  The windows never close, and 58 rotations can start each day. {LONGEST}",
     ]
 
@@ -451,6 +452,7 @@ def test_claims_of_other_pools_and_unknown_kinds_are_mentioned() -> None:
     assert told(policy(), pool(), stray, "kind: Deployment")[6:] == [
         "note: Ignored 1 object of kind Deployment, because this command does not need such objects.",
         "note: These NodeClaims were not checked, because their NodePool was not found: c.",
+        "This check does not look for blocked nodes. To find them, run `noderotation plan`.",
         "Found 0 fatal findings, 0 warnings, 2 notes.",
     ]
 
@@ -528,7 +530,7 @@ def test_windows_are_not_called_sufficient_while_nodes_are_at_risk(
 def test_an_age_threshold_that_leaves_no_window_promises_none() -> None:
     assert told(policy() + "  ageThreshold: 312h", pool())[1:3] == [
         "  The maintenance windows are not sufficient. See the fatal finding below.",
-        "  A node becomes due for rotation when its age reaches 13d and expires when its age reaches 14d.",
+        "  A node can be rotated from the age of 13d and expires at the age of 14d.",
     ]
 
 

@@ -243,5 +243,5 @@ def test_the_later_dump_of_an_object_is_used() -> None:
     for each in (earlier, later):
         each["metadata"]["uid"] = "1"
     said = CliRunner().invoke(group, ["check", "-"], input=dump(policy(), earlier, later)).stdout
-    assert "expires when its age reaches 14d" in said
+    assert "expires at the age of 14d" in said
     assert "The last copy of each NodePool is used." in said

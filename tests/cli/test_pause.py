@@ -96,6 +96,9 @@ def test_a_failing_forecast_leaves_the_pause_in_place(server: StandIn, run: Run)
         ("--for 2h", 2, "Name a NodePool"),
         ("api --for 2h --cancel", 2, "Remove one of the two"),
         ("api --for 0s", 2, "'0s' is out of range"),
+        ("api --pool ci --for 2h", 2, "Name one at a time"),
+        ("api --until friday", 2, "such as --for 4d"),
+        ("api --for 2hours", 2, "'2hours' is not a duration such as 30m, 2h"),
         ("apo --for 2h", 1, "kubectl get nodepools"),
     ],
 )
@@ -144,3 +147,27 @@ def test_resume_points_to_the_command_that_ends_a_pause(server: StandIn, run: Ru
     server.put(POOLS, pool("api", ours(freeze="2999-01-01T00:00:00Z")))
     assert "`noderotation pause api --cancel`" in run("resume", "api").stdout
     assert freezes(server)[0] == "2999-01-01T00:00:00Z"
+
+
+@pytest.mark.parametrize("words", ["pause --cancel", "resume", "abort", "rotate --cancel"])
+def test_a_nodepool_can_be_named_with_a_flag(run: Run, words: str) -> None:
+    assert run(*words.split(), "--pool", "api").output == run(*words.split(), "api").output
+
+
+def test_a_failed_dry_run_claims_no_change_and_fits_the_terminal(
+    server: StandIn, run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "40")
+    server.rules.append(forbidding("GET", f"{POOLS}/batch"))
+    result = run("pause", "--all-pools", "--for", "2h", "--dry-run")
+    assert (result.exit_code, "changed" in result.stderr) == (1, False)
+    assert len(result.stderr.splitlines()[0]) <= 40
+
+
+def test_the_effects_name_their_nodepools(tmp_path: Path) -> None:
+    longer = dumps.pool("ci", ours(freeze=at("9h")), disruption={"budgets": [{"nodes": "0"}]})
+    with serving([dumps.pool(), longer, node("a", "5h", of="ci")]) as api:
+        text = " ".join(invoke_on(api, tmp_path, "pause --all-pools --for 2h").stdout.split())
+    assert "no effect yet, because no RotationPolicy selects these NodePools" in text
+    assert "1 node will expire during the longer pause of NodePool ci." in text
+    assert "for drift or consolidation in NodePool api." in text

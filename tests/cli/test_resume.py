@@ -117,7 +117,7 @@ def test_a_nodepool_that_is_not_halted_is_left_unchanged(
     done = run("resume", "api")
     assert (done.exit_code, server.writes()) == (0, [])
     assert done.stdout.splitlines() == [
-        "NodePool api is not halted, so nothing was changed.",
+        "NodePool api is not halted by a failure, so nothing was changed.",
         (
             "The rotation of NodeClaim api-2 is still being verified. To stop waiting for its"
             " workloads, add --skip-verification."
@@ -132,7 +132,10 @@ def test_skip_verification_removes_only_the_pending_verifications(
     first_lane = {names.VERIFYING: to_annotation(MOVE)}
     annotations_of(server, POOL).update(first_lane | PENDING | COOLING_DOWN | WATCHED)
     done = run("resume", "api", "--skip-verification")
-    assert (done.exit_code, done.stdout.splitlines()[0]) == (0, "NodePool api is not halted.")
+    assert (done.exit_code, done.stdout.splitlines()[0]) == (
+        0,
+        "NodePool api is not halted by a failure.",
+    )
     assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | WATCHED
 
 

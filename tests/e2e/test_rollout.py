@@ -64,7 +64,14 @@ def test_an_image_is_rolled_out_around_a_blocked_node(
         say(status)
         assert "1 node left (0 in progress, 1 blocked)" in status
 
+        paused = stage.command("pause", "--all-pools", "--for", "2h")
+        cleanup.callback(stage.command, "pause", "--all-pools", "--cancel")
+        assert (paused.status, "No node will expire" in paused.output) == (0, True), paused.output
         world.annotate_node(node, {KEEP: None})
+        before = claims()
+        stage.pause(45)
+        assert claims() == before
+        assert "Ended the pause" in stage.command("pause", "--all-pools", "--cancel").output
         drivers[0].finish()
         assert report() == 0
         completed = [

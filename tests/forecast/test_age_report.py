@@ -56,12 +56,12 @@ def test_a_clean_history_gets_a_plain_answer_without_caveats() -> None:
     result = run("report --max-age 21d", *healthy(), record("api-spot", "Interrupted", age="1d"))
     assert result.exit_code == 0
     assert result.stdout.splitlines() == [
-        "No node was older than 21d. The oldest node, api-old, reached 18d.",
-        "The report covers 3 nodes from 2026-10-03 00:00 to 2026-11-02 00:00 UTC: 2 ended, 1 running.",
+        "No node was older than 21d. The oldest node, api-old, reached an age of 18d.",
+        "The report covers 3 nodes from 2026-10-03 00:00 to 2026-11-02 00:00 UTC: 2 deleted, 1 running.",
         "1 of 1 rotation started inside a maintenance window (100 %).",
-        "Nodes that ended without a rotation: 1 interrupted.",
+        "Nodes that were deleted without a rotation: 1 interrupted.",
         "",
-        "Add --all to list all 3 nodes, or -o csv or -o html.",
+        "Add --all to list all 3 nodes.",
     ]
 
 
@@ -262,7 +262,7 @@ def test_a_pool_without_a_policy_is_marked_and_can_be_left_out() -> None:
     assert report(*objects, flags="--pool api")["verdict"] == "within"
     over = report(*objects, running("gpu-b", "25d", of="gpu", life="720h"))
     assert row(over, "gpu-b")["causeMessage"] == (
-        "No RotationPolicy governs the NodePool. expireAfter is 30d, which is longer than the limit."
+        "No RotationPolicy selects the NodePool. expireAfter is 30d, which is longer than the limit."
     )
 
 
@@ -317,7 +317,7 @@ def test_a_frozen_pool_explains_its_running_nodes() -> None:
 def test_without_a_limit_the_ages_are_shown_and_nothing_is_judged() -> None:
     result = run("report", *healthy(), OLD)
     assert result.exit_code == 0
-    assert result.stdout.startswith("The oldest node, api-a, reached 25d. Add --max-age")
+    assert result.stdout.startswith("The oldest node, api-a, reached an age of 25d. Add --max-age")
     assert json.loads(run("report -o json", *healthy()).stdout)["verdict"] is None
 
 

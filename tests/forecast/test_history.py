@@ -106,7 +106,7 @@ def test_flags_select_records(flags: str, expected: list[str]) -> None:
 def test_a_node_shows_all_its_attempts_with_their_details() -> None:
     text = said("history --node api-a --timezone Europe/Berlin", *NIGHT)
     for part in (
-        "NodeClaim api-a of NodePool api ended at the age of 20d: Rotated.",
+        "NodeClaim api-a of NodePool api was deleted at the age of 20d: Rotated.",
         "Image ami-old",
         "Attempt 1: Failed (reason Age, Surge, inside a window) Message No node was ready.",
         "started 2026-11-01 21:48:00, successor ready 21:52:00, drain started 21:52:00, ended 22:00:00",
@@ -137,7 +137,7 @@ def test_a_quiet_night_points_to_the_latest_record_and_to_an_outage() -> None:
     text = said("history", inventory(observed=observed), record("api-a", ended="50h"))
     assert "nothing is recorded" in text
     assert "The latest record is from 2026-10-30 22:00 UTC. Add --since 3d to see it." in text
-    assert "not observed running from 2026-11-01 15:00 to 2026-11-01 22:00 UTC" in text
+    assert "may have been down from 2026-11-01 15:00 to 2026-11-01 22:00 UTC" in text
 
 
 @pytest.mark.parametrize(

@@ -76,8 +76,8 @@ def test_both_commands_explain_what_the_hook_server_has_recorded(tmp_path: Path)
             night = text("history")
             for part in (
                 "1 rotated, 1 failed",
-                "1 failed attempt. No replacement node was ready",
-                "was not observed running",
+                "1 failed attempt: No replacement node was ready",
+                "may have been down",
             ):
                 assert part in night
             (rotated,) = (each for each in stage.records() if each["outcome"] == "Rotated")
@@ -108,7 +108,7 @@ def test_a_long_history_is_read_in_compressed_pages_and_without_pods(tmp_path: P
     records = [record(f"api-{n}") for n in range(600)]
     with serving([*healthy(), *records]) as server:
         result = run(server, tmp_path, "report --max-age 21d")
-        assert "601 ended, 1 running" in result.stdout
+        assert "601 deleted, 1 running" in result.stdout
         assert [call.resource for call in server.calls] == [
             *("nodeinventories", "rotationpolicies", "nodepools", "nodeclaims"),
             *("rotationrecords", "rotationrecords"),
@@ -157,7 +157,7 @@ def test_another_missing_permission_is_named_and_never_gives_a_clean_verdict(
 @pytest.mark.parametrize(
     ("refused", "more", "status", "words"),
     [
-        ({}, [record("api-lost", "Failed")], 0, "api-lost, ended between"),
+        ({}, [record("api-lost", "Failed")], 0, "api-lost, was deleted between"),
         ({"nodeclaims": FORBIDDEN}, [], 3, "permission to list nodeclaims"),
         ({"rotationrecords": FORBIDDEN}, [], 0, "permission to list rotationrecords"),
         (

@@ -5,13 +5,15 @@ from __future__ import annotations
 import csv
 import io
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from hooks.history.model import Interval, Successor
-from tests.forecast.dumps import Object, at, budget, pod, pool, run
+from tests.forecast.dumps import Object, at, budget, ours, pod, pool, run
 from tests.forecast.histories import ago, healthy, inventory, record, running
+from tests.forecast.served import run_on, serving
 
 STATUS = {"gone": 0, "neverSeen": 0, "running": 1, "unknown": 3}
 OLD = running("api-a", "9d", image="ami-old")
@@ -29,7 +31,7 @@ def report(*objects: Object, flags: str = "") -> Any:
 def test_the_last_end_is_given_whatever_the_start_of_the_period(flags: str) -> None:
     found = report(*healthy(), record("api-b", ended="50d"), flags=flags)
     assert found["answer"] == (
-        "Image ami-old is gone. Its last node, api-old, ended at 2026-11-01 21:00 UTC."
+        "Image ami-old is gone. Its last node, api-old, was deleted at 2026-11-01 21:00 UTC."
     )
     assert found["images"][0]["lastEndedAt"] == at("-3h")
 
@@ -57,14 +59,15 @@ def test_every_nodeclaim_with_the_image_still_runs_it(objects: list[Object], cau
     ("objects", "flags", "words"),
     [
         ([*healthy(), running("api-a", "1d", image="")], "", "The image is not known"),
+        ([*healthy(), record("api-a"), OLD], "", "the NodeClaim is still listed"),
         ([pool(), inventory(), record("api-old")], "", "The input contains no NodeClaim"),
         ([*healthy(), OLD["items"][1]], "", "no NodeClaim for 1 node: api-a"),
         ([*healthy(), pool("b") | {"status": {"nodes": 2}}], "", "these NodePools count: b"),
-        ([*healthy(), record("api-a", "Failed")], "", "does not show an end"),
+        ([*healthy(), record("api-a", "Failed")], "", "does not show its deletion"),
         ([*healthy(), inventory("b", nodes={"b-1": "1d"})], "", "b-1"),
         ([*healthy(), record("api-a", successor=Successor("api-b", "", "ami-old"))], "", "api-b"),
-        (healthy(observed=OUTAGE), "--until 2h", "was not observed running"),
-        ([*healthy(), pool("other")], "--until 2h", "no NodeInventory for NodePool other"),
+        (healthy(observed=OUTAGE), "--until 2h", "may have been down"),
+        ([*healthy(), pool("other")], "--until 2h", "no history for NodePool other"),
     ],
 )
 def test_without_proof_the_report_cannot_tell(
@@ -105,7 +108,7 @@ def test_nodes_outside_the_question_are_pointed_out(flags: str) -> None:
 def test_a_typo_is_not_called_gone_and_the_known_images_are_shown(form: str) -> None:
     result = run(f"report --image ami-odl -o {form}", *healthy(), OLD)
     assert (result.exit_code, "ami-odl is gone" in result.output) == (0, False)
-    assert "no known node has ever run it" in result.output
+    assert "the history has no node that ran it" in result.output
     assert "ami-old" in result.output
 
 
@@ -139,3 +142,40 @@ def test_the_csv_has_only_the_nodes_of_the_image() -> None:
         ("api-old", "within"),
         ("api-a", "over"),
     ]
+
+
+def test_the_csv_has_the_last_node_even_if_it_precedes_the_period() -> None:
+    assert "api-old," in run("report --image ami-old --since 1h -o csv", *healthy()).stdout
+
+
+@pytest.mark.parametrize("image", ["ami-ne", "AMI-NEW", "new", "ami-n..."])
+def test_a_part_of_a_running_images_id_proves_nothing(image: str) -> None:
+    result = run(f"report --image {image}", *healthy())
+    assert (result.exit_code, "Did you mean ami-new?" in result.stdout) == (3, True)
+
+
+def test_an_unrelated_image_is_no_typo() -> None:
+    result = run("report --image ami-12345", *healthy())
+    assert (result.exit_code, "Did you mean" in result.stdout) == (0, False)
+    assert "Images in use: ami-new (1 node)." in result.stdout
+
+
+def test_a_node_that_outlives_its_nodeclaim_is_found_in_the_cluster(tmp_path: Path) -> None:
+    with serving([*healthy(), OLD["items"][1]]) as server:
+        assert run_on(server, tmp_path, "report --image ami-old").startswith("Cannot tell")
+
+
+@pytest.mark.parametrize(
+    ("nodepool", "words"),
+    [
+        (pool(), "`noderotation rotate api --image ami-old`"),
+        (pool(marks=ours(due_before=at("-1h"))), "`noderotation status`"),
+        (
+            pool(limits={"nodes": "2"}) | {"status": {"resources": {"nodes": "2"}}},
+            "NodePool api needs a higher limit for nodes",
+        ),
+    ],
+)
+def test_the_advice_fits_the_nodepool(nodepool: Object, words: str) -> None:
+    others = [each for each in healthy() if each["kind"] != "NodePool"]
+    assert words in " ".join(run("report --image ami-old", nodepool, *others, OLD).stdout.split())

@@ -53,7 +53,9 @@ def explained_table(
         for (heading, lines), count in zip(groups, shown, strict=True)
         for line in (heading + lines[:count] if count else ())
     ]
-    return [title, *body], sum(shown)
+    # An explanation of all rows goes above the header.
+    body.insert(len(groups[0][0]) if len(groups) == 1 else 0, title)
+    return body, sum(shown)
 
 
 def _group(
@@ -93,4 +95,4 @@ def _heading(screen: Screen, group: Sequence[Entry], most: int) -> list[str]:
     is_shared = all(entry.detail == first.detail for entry in group)
     detail = first.detail if is_shared or not first.detail else f"For example: {first.detail}"
     text = " ".join(filter(None, (first.summary, detail)))
-    return screen.wrap(f"{counted(len(group), first.noun)}. {text}", most=most)
+    return screen.wrap(f"{counted(len(group), first.noun)}: {text}", most=most)

@@ -22,10 +22,10 @@ from noderotation.output.layout import Screen
 _PROBLEMS: Final = {
     Outcome.EXPIRED: "expired node",
     Outcome.FAILED: "failed attempt",
-    Outcome.UNKNOWN: "unobserved end",
+    Outcome.UNKNOWN: "unexplained deletion",
 }
-_PROBLEM_HEADER: Final = ("ENDED", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
-_HEADER: Final = ("ENDED", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
+_PROBLEM_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "AFTERWARDS")
+_HEADER: Final = ("TIME", "NODECLAIM", "NODE", "NODEPOOL", "AGE", "OUTCOME", "TOOK", "REASON")
 _ROOM_FOR_OTHERS: Final = 4
 """The lines that the problems leave for the other records, including the table's header."""
 _ROOM_FOR_GAPS: Final = 3
@@ -108,7 +108,7 @@ def _summary(history: History) -> Iterator[str]:
         "drained without a new node (forceful fallback)": sum(
             r.mode == "Fallback" for r in rotated
         ),
-        "rotated on the last chance, despite a risk to Pods": sum(r.last_chance for r in rotated),
+        "rotated just before expiry, despite a risk to Pods": sum(r.last_chance for r in rotated),
     }
     if any(unusual.values()):
         yield f"Of the rotated nodes: {', '.join(f'{n:,} {text}' for text, n in unusual.items() if n)}."

@@ -31,9 +31,9 @@ def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]
     node, period = age.node, history.period
     states = {
         RUNNING: f"is running, and is {age.age_text} old",
-        NOT_RECORDED: f"existed at {period.moment(age.seen_at)}, and its end is not recorded",
+        NOT_RECORDED: f"existed at {period.moment(age.seen_at)}, and its deletion is not recorded",
     }
-    state = states.get(age.state, f"ended at the age of {age.age_text}: {age.state}")
+    state = states.get(age.state, f"was deleted at the age of {age.age_text}: {age.state}")
     head = screen.wrap(f"NodeClaim {node.node_claim} of NodePool {age.pool} {state}.")
     head += _labelled(_facts(age, history), screen)
     own = history.archive.records_of(node.node_claim, node.uid)
@@ -43,7 +43,7 @@ def _node_lines(age: NodeAge, history: History, screen: Screen, notes: list[str]
         for record, later in zip(records, [*(r.workloads for r in records[1:]), ()], strict=False)
     ]
     if not blocks:
-        why = "" if age.governed else " No RotationPolicy governs the NodePool."
+        why = "" if age.governed else " No RotationPolicy selects the NodePool."
         return [*head, "", f"The node has no {'matching ' * bool(own)}records.{why}"]
     if any(
         each.code == ATTEMPT_NOT_RECORDED and node.node_claim in each.objects

@@ -12,13 +12,9 @@ from forecast.wording import counted, short_node_name
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
 
-_HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "ENDED")
-_OPTIONAL: Final = ("NODEPOOL", "ENDED", "NODE", "IMAGE")
+_HEADER: Final = ("NODECLAIM", "NODE", "NODEPOOL", "AGE", "STATE", "DELETED")
+_OPTIONAL: Final = ("NODEPOOL", "DELETED", "NODE", "IMAGE")
 _OLDEST_SHOWN: Final = 5
-_NEXT_STEP: Final = (
-    "`noderotation rotate --all-pools --image ID` replaces the nodes that have a RotationPolicy, and"
-    " `noderotation status` shows the progress."
-)
 
 
 def report_text(report: AgeReport, screen: Screen) -> str:
@@ -29,8 +25,8 @@ def report_text(report: AgeReport, screen: Screen) -> str:
     head = [line for text in answers for line in screen.wrap(text)]
     head += [line for text in report.summary() for line in screen.wrap(text, most=3)]
     tail = screen.notes(report.notes, most=2)
-    if report.images and report.images.verdict is Verdict.OVER:
-        tail[:0] = screen.wrap(_NEXT_STEP)
+    if report.images:
+        tail[:0] = screen.wrap(report.images.next_step)
     room = screen.room_after(head, tail)
     # The nodes over the limit get most of the screen, and the gaps get back what those nodes leave free.
     unknowns = _unknown_lines(report, screen, room and (room // 3 if report.findings else room - 4))
@@ -53,8 +49,9 @@ def unknown_sections(
     if serious:
         kinds = ["over the limit"] * bool(report.limit) + ["with the image"] * bool(report.images)
         yield f"Gaps that could hide a node {' or '.join(kinds)}", serious
-    if harmless:
-        remark = ", which do not change the verdict" if report.verdict else ""
+    # Deleted nodes do not matter while the image is still in use.
+    if harmless and (everything or report.is_about_ages or report.verdict is Verdict.WITHIN):
+        remark = ", which do not change the answer" if report.verdict else ""
         yield f"Gaps in the history{remark}", harmless
 
 
@@ -64,7 +61,7 @@ def _unknown_lines(report: AgeReport, screen: Screen, room: int | None) -> list[
     for heading, unknowns in sections:
         free = None if room is None else room - len(lines) - 2
         if lines and free is not None and free < 3:  # noqa: PLR2004 - one item, and the count of the rest
-            lines.append(f"Add --all to see {counted(len(unknowns), 'harmless gap')}.")
+            lines.append(f"Add --all to see {counted(len(unknowns), 'more gap')} in the history.")
         else:
             lines += ["", f"{heading}:", *screen.bullets([each.message for each in unknowns], free)]
     return lines
@@ -99,9 +96,7 @@ def _other_lines(report: AgeReport, screen: Screen, room: int | None) -> list[st
         else []
     )
     if room is not None and len(rows) < len(report.rows):
-        lines.append(
-            f"Add --all to list all {counted(len(report.rows), 'node')}, or -o csv or -o html."
-        )
+        lines.append(f"Add --all to list all {counted(len(report.rows), 'node')}.")
     return [
         "",
         *(["Other nodes:" if report.images else "Within the limit:"] if report.findings else []),
