@@ -20,9 +20,9 @@ from forecast.history.archive import Archive, is_same_uid
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, NodeAge, Verdict
 from forecast.history.period import EPOCH, Period
 from forecast.history.unknowns import (
-    MISSING_CLAIMS,
     SUCCESSOR_NOT_RECORDED,
     Unknown,
+    missing_claims,
     missing_kind,
     unknowns_of,
 )
@@ -208,13 +208,13 @@ class ImageQuestion:
     def _doubts(self, gaps: Sequence[Unknown]) -> Iterator[Unknown]:
         if "NodeClaim" in self.archive.missing_kinds:
             yield missing_kind("NodeClaim")
+        if not self._is_past:
+            yield from missing_claims(self.archive)
         for gap in gaps:
             if self._is_past:
                 if _reaches(gap, self.period.until) and gap != missing_kind("NodeClaim"):
                     yield gap
-            elif gap.code == MISSING_CLAIMS or (
-                gap.code == SUCCESSOR_NOT_RECORDED and self._may_still_run(gap.objects)
-            ):
+            elif gap.code == SUCCESSOR_NOT_RECORDED and self._may_still_run(gap.objects):
                 yield gap
 
     def _may_still_run(self, successors: Sequence[str]) -> bool:

@@ -8,7 +8,7 @@ is younger than the period is long.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -80,7 +80,8 @@ def unknowns_of(archive: Archive, period: Period, ages: Sequence[NodeAge]) -> li
     """Return what is not known about the period, the most serious first. ``ages`` are the known nodes."""
     found = [
         *_missing_kinds(archive),
-        *_missing_claims(archive),
+        # A NodePool's status lags behind, so an inventory is the better list of its nodes.
+        *missing_claims(archive, uncounted=archive.inventories),
         *_invalid_objects(archive, period),
         *_pools_without_inventory(archive, period),
         *_gaps(archive, period),
@@ -109,7 +110,7 @@ def _missing_kinds(archive: Archive) -> Iterator[Unknown]:
     if missing.issuperset(_HISTORY_KINDS):
         missing.difference_update(_HISTORY_KINDS)
         message = "The input has no history of deleted nodes. --help shows how to export it."
-        yield Unknown(MISSING_INPUT, message, objects=_HISTORY_KINDS)
+        yield from (Unknown(MISSING_INPUT, message, objects=(kind,)) for kind in _HISTORY_KINDS)
     yield from (missing_kind(kind) for kind in _CONSEQUENCES if kind in missing)
 
 
@@ -119,14 +120,20 @@ def missing_kind(kind: str) -> Unknown:
     return Unknown(MISSING_INPUT, message, objects=(kind,))
 
 
-def _missing_claims(archive: Archive) -> Iterator[Unknown]:
-    """Yield a gap if the Nodes or the NodePools show that NodeClaims are missing."""
+def distinct(unknowns: Iterable[Unknown]) -> list[Unknown]:
+    """Return one gap for each message."""
+    return list({each.message: each for each in unknowns}.values())
+
+
+def missing_claims(archive: Archive, uncounted: Container[str] = ()) -> Iterator[Unknown]:
+    """Yield a gap if the Nodes, or the status of a NodePool not in ``uncounted``, show missing NodeClaims."""
     fleet = archive.fleet
+    counting = (pool for pool in fleet.pools() if pool.name not in uncounted)
     if nodes := [node.name for node in fleet.nodes_without_claim()]:
         text = "There is a Node but no NodeClaim for"
         yield _about_nodes(MISSING_CLAIMS, text, nodes, timedelta.max)
     elif "NodeClaim" not in archive.complete_kinds and (
-        pools := pools_lacking_claims(fleet.pools(), fleet.claims.values())
+        pools := pools_lacking_claims(counting, fleet.claims.values())
     ):
         message = (
             f"The input lacks NodeClaims that these NodePools count: {format_name_list(pools)}."
@@ -151,8 +158,6 @@ def _invalid_objects(archive: Archive, period: Period) -> Iterator[Unknown]:
 
 
 def _pools_without_inventory(archive: Archive, period: Period) -> Iterator[Unknown]:
-    if archive.missing_kinds.issuperset(_HISTORY_KINDS):
-        return
     present = {*archive.fleet.node_pools, *(c.pool for c in archive.fleet.claims.values())} - {""}
     by_code: dict[str, list[PoolGap]] = defaultdict(list)
     for pool in sorted(present - set(archive.inventories)):

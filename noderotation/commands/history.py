@@ -9,6 +9,7 @@ import click
 
 from forecast.history.node_ages import known_nodes
 from forecast.history.selection import Filters, node_names, select_history, similar_workloads
+from forecast.history.unknowns import distinct
 from hooks.history.model import Outcome
 from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags, require_name
@@ -79,7 +80,7 @@ def command(
         click.echo(to_json(history_json(history)))
     elif output == "csv":
         click.echo(history_csv(history).encode(), nl=False)
-        gaps = (each.message for each in history.unknowns if not each.routine)
+        gaps = (each.message for each in distinct(history.unknowns) if not each.routine)
         incidents = (each.describe(history.period) for each in history.incidents)
         for note in (*incidents, *gaps, *history.notes):
             print_note(printable(note))

@@ -16,6 +16,7 @@ from forecast.history.archive import Archive
 from forecast.history.images import ImageQuestion
 from forecast.history.node_ages import Verdict
 from forecast.history.period import Period
+from forecast.history.unknowns import distinct
 from forecast.wording import counted
 from hooks.history.model import BlockedBy
 from noderotation.console import print_note, print_text, to_json
@@ -184,7 +185,9 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
     elif output == "csv":
         click.echo(report_csv(report).encode(), nl=False)
         gaps = (
-            each.message for each in report.unknowns if not each.routine or report.is_serious(each)
+            each.message
+            for each in distinct(report.unknowns)
+            if not each.routine or report.is_serious(each)
         )
         for note in (
             *report.answers,

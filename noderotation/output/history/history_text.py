@@ -13,6 +13,7 @@ from forecast.history.incidents import summarize_incidents
 from forecast.history.outcomes import describe_counts
 from forecast.history.period import format_age
 from forecast.history.selection import History
+from forecast.history.unknowns import distinct
 from forecast.wording import counted, short_node_name
 from hooks import names
 from hooks.history.model import Outcome, RotationRecord
@@ -121,7 +122,7 @@ def _gap_lines(history: History, screen: Screen, room: int) -> list[str]:
         record.times.ended_at in history.period for record in history.archive.records
     )
     everything = screen.unlimited or is_empty
-    gaps = [each.message for each in history.unknowns if everything or not each.routine]
+    gaps = [each.message for each in distinct(history.unknowns) if everything or not each.routine]
     lines = screen.bullets(gaps, None if screen.unlimited else room)
     return [
         *(["Gaps in the history:", *lines] if gaps else []),

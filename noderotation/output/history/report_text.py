@@ -7,7 +7,7 @@ from typing import Final
 
 from forecast.history.age_report import AgeReport, Row
 from forecast.history.node_ages import NOT_RECORDED, RUNNING, Verdict
-from forecast.history.unknowns import Unknown
+from forecast.history.unknowns import Unknown, distinct
 from forecast.wording import counted, short_node_name
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
@@ -48,11 +48,11 @@ def unknown_sections(
     ]
     if serious:
         kinds = ["over the limit"] * bool(report.limit) + ["with the image"] * bool(report.images)
-        yield f"Gaps that could hide a node {' or '.join(kinds)}", serious
+        yield f"Gaps that could hide a node {' or '.join(kinds)}", distinct(serious)
     # Deleted nodes do not matter while the image is still in use.
     if harmless and (everything or report.is_about_ages or report.verdict is Verdict.WITHIN):
         remark = ", which do not change the answer" if report.verdict else ""
-        yield f"Gaps in the history{remark}", harmless
+        yield f"Gaps in the history{remark}", distinct(harmless)
 
 
 def _unknown_lines(report: AgeReport, screen: Screen, room: int | None) -> list[str]:
