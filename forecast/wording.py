@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
@@ -34,11 +34,16 @@ def counted(number: int, noun: str) -> str:
     return f"{number:,} {noun}" + ("" if number == 1 else "s")
 
 
-def named(kind: str, names: Iterable[str]) -> str:
+def named(kind: str, names: Iterable[str], most: int = 3) -> str:
     """Return a kind with the first few names, such as "NodePool web" or "NodePools data, web"."""
     unique = sorted(set(names))
     plural = f"{kind[:-1]}ies" if kind.endswith("y") else f"{kind}s"
-    return f"{plural if unique[1:] else kind} {format_name_list(unique, 3)}"
+    return f"{plural if unique[1:] else kind} {format_name_list(unique, most)}"
+
+
+def all_named(kind: str, names: Collection[str]) -> str:
+    """Return a kind with every name, for a sentence that the user must apply to each object."""
+    return named(kind, names, len(names))
 
 
 def short_node_name(name: str) -> str:

@@ -39,6 +39,11 @@ def print_caveat(text: str) -> None:
         print_text(text, err=True)
 
 
+def has_caveat() -> bool:
+    """Return whether the running command has printed a caveat."""
+    return bool(click.get_current_context().meta.get(__name__))
+
+
 def print_text(text: str, *, err: bool = False) -> None:
     """Print text for a person to read, and wrap each line that is wider than the terminal."""
     click.echo("\n".join(fit_lines(text.split("\n"), terminal_width(err=err))), err=err)

@@ -19,7 +19,7 @@ from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.request_outcomes import RequestProgress, progress_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
-from forecast.model.simulated_node import SimulatedNode
+from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import attempt_time_limit, wait_ends_at
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
@@ -90,6 +90,7 @@ class PoolStatusReport:
     closed: Sequence[ClosedNode]
     planned_closings: Sequence[PlannedClosing]
     request: RequestProgress | None
+    paused_until: datetime | None
 
     @property
     def phase(self) -> Phase:
@@ -157,7 +158,7 @@ def pool_status_of(
     others = (claim for claim in obs.claims if claim.name not in rotating)
     blocker_messages += describe_drains(draining_nodes(fleet, others, now))
     blocker_messages += [
-        f"NodeClaim {due_node.claim.name} cannot be rotated. {causes.describe_cause(due_node.skip_cause)}"
+        _describe_skip(due_node.claim, due_node.skip_cause, pool)
         for due_node in remaining
         if due_node.skip_cause and not due_node.claim.deleting
     ]
@@ -202,7 +203,17 @@ def pool_status_of(
         closed=closed,
         planned_closings=planned_closings_of(nodes, closed, now),
         request=progress_of(fleet, obs, nodes, is_stalled=outlook.is_stalled),
+        paused_until=pool.freeze
+        if isinstance(pool.freeze, datetime) and pool.freeze > now
+        else None,
     )
+
+
+def _describe_skip(claim: Claim, cause: Cause, pool: Pool) -> str:
+    why = causes.describe_cause(cause)
+    if cause.code == Reason.OPTED_OUT and not pool.nodes_opt_out:
+        why = f"Its Node {claim.node_name} has the annotation karpenter.sh/do-not-disrupt."
+    return f"NodeClaim {claim.name} cannot be rotated. {why}"
 
 
 def _rotation_status(

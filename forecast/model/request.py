@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import field, replace
@@ -12,7 +13,7 @@ from datetime import datetime
 from typing import Final
 
 from forecast.model.fleet import Fleet
-from forecast.wording import counted
+from forecast.wording import all_named, counted
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -20,10 +21,8 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.due import is_requested
 from hooks.values import value_class
 
-_DRIFT_WITHOUT_IMAGE: Final = frozenset(
-    {"NodePoolDrifted", "RequirementsDrifted", "SecurityGroupDrift", "SubnetDrift"}
-)
-"""The reasons of a Drifted condition that say nothing about the image."""
+_IMAGE_DRIFT: Final = r"AMI|Image|NodeClass|K8sVersion|^(Drifted)?$"
+"""Matches the reasons of a Drifted condition that can mean a new image."""
 _MAX_IMAGES_NAMED: Final = 20
 
 
@@ -126,39 +125,53 @@ def requested_claims(fleet: Fleet, pool: Pool) -> list[Claim]:
     return [claim for claim in fleet.claims_of(pool.name) if is_requested(without_trial, claim)]
 
 
-def _require_images(selectors: Selectors, claims: Iterable[Claim]) -> None:
+def describe_images(claims: Iterable[Claim]) -> str:
+    """Return a sentence that lists the images of the NodeClaims."""
     counts = Counter(claim.revision.image for claim in claims if claim.revision.image)
-    missing = " or ".join(repr(image[:300]) for image in selectors.images if image not in counts)
-    if missing:
+    # ascii() escapes control codes, which would otherwise reach the terminal.
+    found = [f"{ascii(image)[1:-1]} ({counted(n, 'node')})" for image, n in counts.most_common()]
+    if not found:
+        return "No NodeClaim has a status.imageID."
+    return f"The nodes have these images: {format_name_list(found, _MAX_IMAGES_NAMED)}."
+
+
+def _require_images(selectors: Selectors, claims: Sequence[Claim]) -> None:
+    known = {claim.revision.image for claim in claims if claim.revision.image}
+    if missing := " or ".join(
+        repr(image[:300]) for image in selectors.images if image not in known
+    ):
         where = f" of NodePool {selectors.pool}" if selectors.pool else ""
-        found = [f"{image} ({counted(count, 'node')})" for image, count in counts.most_common()]
-        hint = (
-            f"The nodes{where} have these images: {format_name_list(found, _MAX_IMAGES_NAMED)}."
-            if found
-            else f"No NodeClaim{where} has a status.imageID."
-        )
-        raise UnknownImageError(f"No node{where} has the image {missing}. {hint}")
+        text = f"No node{where} has the image {missing}. {describe_images(claims)}"
+        if known.intersection(selectors.images):
+            text += f" Nothing was requested. Run the command again without {missing}."
+        raise UnknownImageError(text)
+
+
+def _has_image_drift(claim: Claim) -> bool:
+    reason = next((reason for kind, *_, reason in claim.conditions if kind == "Drifted"), "")
+    return claim.drifted and re.search(_IMAGE_DRIFT, reason) is not None
 
 
 def _same_image_warnings(
     selected: Iterable[Claim], claims: Sequence[Claim], *, by_image: bool
 ) -> Iterator[str]:
     """Yield a warning for each image of the ``selected`` nodes that Karpenter appears to still launch."""
-    witnesses: defaultdict[str, list[Claim]] = defaultdict(list)
+    pools_by_image: defaultdict[str, list[str]] = defaultdict(list)
     for pool, image in sorted({(c.pool, c.revision.image) for c in selected if c.revision.image}):
         peers = [c for c in claims if c.pool == pool and c.revision.image and not c.deleting]
         newest = max((c for c in peers if c.revision.image == image), key=lambda c: c.created)
         # Another instance type can have another image all along, for its architecture or its GPU.
+        # A newer node with image drift proves nothing: the node class may have been rolled back.
         is_superseded = any(
-            c.created > newest.created and c.instance_type == newest.instance_type for c in peers
+            c.created > newest.created
+            and c.instance_type == newest.instance_type
+            and not _has_image_drift(c)
+            for c in peers
         )
-        other_drift = any(reason in _DRIFT_WITHOUT_IMAGE for *_, reason in newest.conditions)
-        if not is_superseded and (not newest.drifted or (by_image and other_drift)):
-            witnesses[image].append(newest)
-    for image, found in witnesses.items():
-        pools = format_name_list([claim.pool for claim in found])
+        if not is_superseded and not (_has_image_drift(newest) if by_image else newest.drifted):
+            pools_by_image[image].append(pool)
+    for image, pools in pools_by_image.items():
         yield (
-            f"New nodes in NodePool{'s' * (len(found) > 1)} {pools} will probably get the same image,"
-            f" {image}, because Karpenter reports no image drift on {found[0].name}. For a new image,"
-            " update the node class first."
+            f"New nodes in {all_named('NodePool', pools)} will probably get the same image, {image}, because"
+            " Karpenter does not report that image as outdated. For a new image, update the node class first."
         )

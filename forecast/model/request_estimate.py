@@ -10,8 +10,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
+from typing import Final
 
 from forecast.model import causes
 from forecast.model.attempts import TICK
@@ -21,9 +22,10 @@ from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
 from forecast.model.request import Request
 from forecast.model.request_outcomes import Outcome, last_end, outcomes_of
-from forecast.model.request_remedy import Change, find_changes
+from forecast.model.request_remedy import Trials, find_changes
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import InitialPoolState, simulate, simulate_until
+from forecast.wording import local
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
@@ -39,6 +41,11 @@ from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.state.halt import describe_halt, halt_of
 from hooks.values import value_class
 
+NO_POLICY: Final = (
+    "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
+    " matches the NodePool's labels."
+)
+
 
 @value_class
 class RequestEstimate:
@@ -49,8 +56,8 @@ class RequestEstimate:
     """The user's deadline."""
     obstacles: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What delays or blocks all rotations of a NodePool, by NodePool name."""
-    changes: Sequence[Change] = ()
-    """The changes that, all together, let more nodes meet the deadline in a simulation."""
+    changes: Sequence[str] = ()
+    """The instructions that, all together, let more nodes meet the deadline in a simulation."""
     still_late: frozenset[str] = frozenset()
     """The NodeClaims that miss the deadline even with the ``changes``."""
 
@@ -92,24 +99,24 @@ def estimate_request(
     span = _span_of(request.claims, now)
     explain_at = min(by or NEVER, now + span - TICK)
     assumed = replace(assumed, span=span, explain_at=explain_at)
-    outcomes, changes = list[Outcome](), list[Change]()
+    outcomes, changes = list[Outcome](), list[str]()
     states = affected_states(fleet, request, now, assumed)
     lives = simulate_until(states, now, assumed, is_awaited)
     unsimulated = {state.obs.pool.name: state.lives for state in states}
     for name, claims in asked.items():
         nodes = lives.get(name) or unsimulated.get(name, ())
         outcomes += outcomes_of(fleet, claims, nodes, now, assumed)
-    late = frozenset(each.claim.name for each in outcomes if each.is_late(by))
-    if by is not None and late and states:
+    late = [each for each in outcomes if each.is_late(by)]
+    still_late = frozenset(each.claim.name for each in late)
+    if by is not None and late:
         until_deadline = replace(assumed, span=explain_at - now + TICK, explain_at=None)
-        late_with = partial(_late_claims, asked, by, until_deadline)
-        governed = late & {claim.name for state in states for claim in state.obs.claims}
+        states_of = partial(affected_states, request=request, now=now, assumed=assumed)
+        trials = Trials(now, by, states_of, partial(_late_claims, asked, late, by, until_deadline))
         with suppress(ForecastTooLarge):
-            changes, still_late = find_changes(states, governed, by, late_with)
-            late = (late - governed) | still_late
+            changes, still_late = find_changes(fleet, late, trials)
     pools = filter(None, map(fleet.pool, request.pools))
     obstacles = {pool.name: tuple(_pool_obstacles(fleet, pool, now)) for pool in pools}
-    return RequestEstimate(outcomes, by, obstacles, changes, late)
+    return RequestEstimate(outcomes, by, obstacles, changes, still_late)
 
 
 def _span_of(claims: Iterable[Claim], now: datetime) -> timedelta:
@@ -120,17 +127,20 @@ def _span_of(claims: Iterable[Claim], now: datetime) -> timedelta:
 
 def _late_claims(
     asked: Mapping[str, Sequence[Claim]],
+    late: Sequence[Outcome],
     by: datetime,
     assumed: Assumptions,
     states: Sequence[InitialPoolState],
 ) -> frozenset[str]:
-    fleet, now = states[0].fleet, states[0].obs.now
-    return frozenset(
-        outcome.claim.name
-        for pool, lives in simulate(states, now, assumed).items()
-        for outcome in outcomes_of(fleet, asked.get(pool, ()), lives, now, assumed)
-        if outcome.is_late(by)
-    )
+    """Return the NodeClaims that miss the deadline. In a NodePool without a state, the ``late`` ones do."""
+    lives = simulate(states, states[0].obs.now, assumed) if states else {}
+    outcomes = [each for each in late if each.claim.pool not in lives]
+    for state in states:
+        pool = state.obs.pool.name
+        outcomes += outcomes_of(
+            state.fleet, asked.get(pool, ()), lives[pool], state.obs.now, assumed
+        )
+    return frozenset(each.claim.name for each in outcomes if each.is_late(by))
 
 
 def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
@@ -146,7 +156,11 @@ def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
         *policy_held_by(policy, now, suspended=fleet.suspended),
         *pool_held_by(pool, policy, now),
     )
-    yield from (causes.as_sentence(pause.why) for pause in pauses if pause.word != "halted")
+    for pause in pauses:
+        if pause.word == "freeze" and pause.until:
+            yield f"Rotations are paused until {local(pause.until, UTC)}."
+        elif pause.word != "halted":
+            yield causes.as_sentence(pause.why)
     yield from _blocking_findings(pool, policy, now)
 
 
@@ -160,10 +174,7 @@ def _explain_missing_policy(governance: Governance) -> str:
         )
     if governance.kind is GovernanceKind.INVALID:
         return f"RotationPolicy {policies} is invalid. Run `noderotation check` to see why."
-    return (
-        "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
-        " matches the NodePool's labels."
-    )
+    return NO_POLICY
 
 
 def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:

@@ -13,6 +13,8 @@ from forecast.model.evictions import Evictions
 from forecast.model.fleet import Fleet
 from forecast.model.request import requested_claims
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
+from forecast.wording import counted, roughly
+from hooks import names
 from hooks.rotation.checks.drain_blockers import (
     join_first,
 )
@@ -88,7 +90,8 @@ def progress_of(
     """Return the progress of the requests for a NodePool's nodes, or None if there is no request."""
     pool, claims = obs.pool, requested_claims(fleet, obs.pool)
     cutoff = pool.due_before if isinstance(pool.due_before, datetime) else None
-    if not claims and cutoff is None:
+    # Without its NodeClaim, a Node may or may not be one of the requested nodes.
+    if not claims and (cutoff is None or _lacks_claims(fleet, pool)):
         return None
     rotating = {lane.anchor for lane in pool.lanes}
     started = [claim.name for claim in claims if claim.deleting or claim.name in rotating]
@@ -96,6 +99,15 @@ def progress_of(
     is_stalled &= any(not each.blocker for each in left)
     newer = 0 if cutoff is None else len(obs.claims) - len(claims)
     return RequestProgress(cutoff, left, started, newer, is_stalled)
+
+
+def _lacks_claims(fleet: Fleet, pool: Pool) -> bool:
+    return any(n.labels[names.NODEPOOL_LABEL] == pool.name for n in fleet.nodes_without_claim())
+
+
+def unblocked(outcomes: Iterable[Outcome]) -> list[Outcome]:
+    """Return the nodes that nothing blocks, and whose end the forecast reaches."""
+    return [each for each in outcomes if each.gone_at and not each.blocker]
 
 
 def last_end(outcomes: Iterable[Outcome]) -> datetime | None:
@@ -148,6 +160,32 @@ def _unsimulated_blocker(pool: Pool, policy: Policy, now: datetime) -> Cause | N
     return Cause(Reason.NO_HEADROOM) if any(f.code == Code.NO_HEADROOM for f in found) else None
 
 
+def _drift_delay(life: SimulatedNode, now: datetime) -> str:
+    """Return why Karpenter does not replace a Drifted node at once, or ""."""
+    if life.drift is None:
+        return (
+            life.drift_blocker
+            and f"Karpenter does not replace Drifted nodes, because {life.drift_blocker}."
+        )
+    if life.drift.start <= now:
+        return ""
+    return "Karpenter replaces Drifted nodes only as fast as NodePool disruption budgets and PDBs allow."
+
+
+def _pace(policy: Policy) -> str:
+    """Return the settings that limit how fast the policy rotates nodes while a window is open."""
+    text = (
+        f'RotationPolicy "{policy.name}" allows {counted(policy.parallelism, "rotation")} at a time'
+    )
+    if policy.cooldown_after:
+        text += f", with a cooldown of {roughly(policy.cooldown_after)}"
+    if policy.safety.canary_soak > DEFAULT_POLICY.safety.canary_soak:
+        text += (
+            f". It first tests a new image for {roughly(policy.safety.canary_soak)} (canarySoak)"
+        )
+    return f"{text}."
+
+
 class _Ends(NamedTuple):
     """Works out the outcomes of the nodes in one NodePool."""
 
@@ -158,10 +196,10 @@ class _Ends(NamedTuple):
 
     def of_life(self, claim: Claim, life: SimulatedNode, ungoverned: Cause | None) -> Outcome:
         """Return the outcome of a simulated node. ``ungoverned`` is why no policy applies, if none does."""
-        if ungoverned and life.drift_blocker and life.drift is None:
-            why = f"Karpenter does not replace the Drifted node, because {life.drift_blocker}."
-            ungoverned = replace(ungoverned, detail=why)
+        ungoverned = ungoverned and replace(ungoverned, detail=_drift_delay(life, self.now))
         wait, blocker = life.wait_cause or life.cause, ungoverned or life.skip_cause
+        if wait is not None and wait.code == causes.WINDOWS_FULL:
+            wait = replace(wait, detail=_pace(self.policy))
         hazards = life.load.hazards_at(self.now)
         if not blocker and blocking_hazard(
             hazards, self.policy, claim, self.now, last_chance=False

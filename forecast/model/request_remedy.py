@@ -1,23 +1,30 @@
 """Find a mild set of changes with which a rotation request meets its deadline, by simulating the changes.
 
-The search first makes every change at full strength, which shows how many nodes can be in time at all. It
-then weakens or drops one change after the other, as long as the same nodes stay in time.
+The search first removes the blockers and makes every change at full strength, which shows how many nodes can
+be in time at all. It then weakens or drops one change after the other, as long as those nodes stay in time.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Any, Final, NamedTuple
 
+from forecast.model.fleet import Fleet
 from forecast.model.policy_changes import SHORT_PAUSE, ever_wider_windows
 from forecast.model.remedies import with_policy
+from forecast.model.request_blockers import without_blockers
+from forecast.model.request_outcomes import QUEUE_CAUSES, Outcome
 from forecast.model.simulation import InitialPoolState
+from forecast.wording import all_named
 from hooks.rotation.model.durations import format_manifest_duration
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import Policy, Safety
 
-_PARALLELISMS: Final = (2, 4, 8, 16, 50)
+_MAX_PARALLELISM: Final = 50
 _MAX_SIMULATED_NODES: Final = 10_000
 """After so many nodes in all trials together, the remaining changes stay at full strength."""
 
@@ -31,37 +38,88 @@ class Change(NamedTuple):
     values: Mapping[str, Any]
 
 
-def find_changes(
-    states: Sequence[InitialPoolState],
-    late: frozenset[str],
-    by: datetime,
-    late_with: Callable[[Sequence[InitialPoolState]], frozenset[str]],
-) -> tuple[list[Change], frozenset[str]]:
-    """Return the changes that save the most of the ``late`` NodeClaims, and those that are still late.
+class Trials(NamedTuple):
+    """Simulates a request from ``now`` until its deadline, ``by``."""
 
-    ``late_with`` simulates the NodePools, and returns the requested NodeClaims that still exist at ``by``.
-    """
-    ladders = [ladder for ladder in _ladders(states, late, by) if ladder]
+    now: datetime
+    by: datetime
+    states_of: Callable[[Fleet], Sequence[InitialPoolState]]
+    late_with: Callable[[Sequence[InitialPoolState]], frozenset[str]]
+    """Returns the requested NodeClaims that still exist at the deadline."""
+
+
+def find_changes(
+    fleet: Fleet, late: Sequence[Outcome], trials: Trials
+) -> tuple[list[str], frozenset[str]]:
+    """Return the instructions that save the most of the ``late`` nodes, and the NodeClaims still late."""
+    names = frozenset(each.claim.name for each in late)
+    blocked = [
+        each.claim
+        for each in late
+        if each.blocker or (each.wait and each.wait.code not in QUEUE_CAUSES)
+    ]
+    while True:
+        unblocked, instructions = without_blockers(fleet, blocked, trials.now)
+        states = trials.states_of(unblocked)
+        ladders = [each for each in _ladders(states, names, trials.now, trials.by) if each]
+        best = trials.late_with(_changed(states, (ladder[-1] for ladder in ladders)))
+        if len(best) >= len(names):
+            return [], names
+        # A node that is late anyway keeps its protection.
+        saved = [claim for claim in blocked if claim.name not in best]
+        if saved == blocked:
+            changes, best = _weaken(states, ladders, best, trials)
+            return [*instructions, *_instructions(changes)], best
+        blocked = saved
+
+
+def _weaken(
+    states: Sequence[InitialPoolState],
+    ladders: Sequence[Sequence[Change]],
+    late: frozenset[str],
+    trials: Trials,
+) -> tuple[list[Change], frozenset[str]]:
+    """Return the mildest changes that make no further node late, and the NodeClaims that are late then."""
     chosen: list[Change | None] = [ladder[-1] for ladder in ladders]
-    best = late_with(_changed(states, chosen)) if ladders else late
-    if len(best) >= len(late):
-        return [], late
-    trials = _MAX_SIMULATED_NODES // sum(len(state.lives) for state in states)
+    trials_left = _MAX_SIMULATED_NODES // max(1, sum(len(state.lives) for state in states))
+
+    def adopt(index: int, milder: Change | None) -> bool:
+        nonlocal chosen, late, trials_left
+        trials_left -= 1
+        tried = [*chosen[:index], milder, *chosen[index + 1 :]]
+        if trials_left < 0 or (result := trials.late_with(_changed(states, tried))) - late:
+            return False
+        chosen, late = tried, result
+        return True
+
     for index, ladder in enumerate(ladders):
-        for milder in (None, *ladder[:-1])[: max(trials, 0)]:
-            trials -= 1
-            tried = [*chosen[:index], milder, *chosen[index + 1 :]]
-            if (result := late_with(_changed(states, tried))) <= best:
-                chosen, best = tried, result
-                break
-    return [change for change in chosen if change], best
+        is_enough = partial(adopt, index)
+        # More parallelism includes less, so it can be bisected. The variants of a window are not ordered.
+        if "parallelism" not in ladder[0].values:
+            any(map(is_enough, (None, *ladder[:-1])))
+        elif not is_enough(None):
+            bisect_left(ladder[:-1], x=True, key=is_enough)
+    return list(filter(None, chosen)), late
+
+
+def _instructions(changes: Iterable[Change]) -> Iterator[str]:
+    """Yield one sentence for each set of objects that need the same changes."""
+    by_object, by_changes = defaultdict(list), defaultdict(list)
+    for change in changes:
+        by_object[change.kind, change.name].append(change.description)
+    for (kind, name), texts in by_object.items():
+        by_changes[kind, " and ".join(texts)].append(name)
+    for (kind, text), names in by_changes.items():
+        if len(names) == 1:
+            yield f'In {kind} "{names[0]}", {text.replace("POOL", names[0])}.'
+        else:
+            yield f"In {all_named(kind, names)}: {text}."
 
 
 def _ladders(
-    states: Sequence[InitialPoolState], late: Collection[str], by: datetime
+    states: Sequence[InitialPoolState], late: Collection[str], now: datetime, by: datetime
 ) -> Iterator[list[Change]]:
     """Yield the ever stronger variants of each change. The change that is best avoided comes first."""
-    now = states[0].obs.now
     behind = [s for s in states if any(n.claim.name in late and not n.skip_cause for n in s.lives)]
     for policy in filter(None, dict.fromkeys(state.governance.policy for state in behind)):
         yield from _policy_ladders(policy, now, by)
@@ -74,14 +132,17 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
     def change(description: str, **values: object) -> Change:
         return Change("RotationPolicy", policy.name, description, values)
 
+    if policy.safety.canary_soak > (soak := Safety().canary_soak):
+        safety = replace(policy.safety, canary_soak=soak)
+        yield [change(f"set safety.canarySoak to {format_manifest_duration(soak)}", safety=safety)]
     yield [change(text, windows=windows) for text, windows in ever_wider_windows(policy)]
     if policy.cooldown_after > SHORT_PAUSE:
         pause = format_manifest_duration(SHORT_PAUSE)
         yield [change(f"set surge.cooldownAfter to {pause}", cooldown_after=SHORT_PAUSE)]
     yield [
         change(f"set surge.parallelism to {lanes}", parallelism=lanes)
-        for lanes in _PARALLELISMS
-        if lanes > policy.parallelism and not policy.recreate
+        for lanes in range(policy.parallelism + 1, _MAX_PARALLELISM + 1)
+        if not policy.recreate
     ]
     kept = tuple(each for each in policy.exclusions if each.end <= now or by <= each.start)
     if kept != policy.exclusions:

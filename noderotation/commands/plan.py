@@ -12,9 +12,10 @@ from typing import Final
 
 import click
 
+from forecast.inputs import Note
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
-from forecast.report import build_report
+from forecast.report import Report, build_report
 from noderotation.console import print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
@@ -23,8 +24,9 @@ from noderotation.flags.request_preview import PreviewFlags, preview, preview_fl
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.output import rollout
+from noderotation.output import rollout, rollout_json
 from noderotation.output.json_output import plan_json
+from noderotation.output.layout import printable
 from noderotation.output.text import plan_text
 
 _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
@@ -95,8 +97,9 @@ def command(
     if isinstance(result, rollout.Answer):
         fields = plan_json(forecast()) if output == "json" else {}
         text = rollout.as_text(result, complete=complete)
-        print_result(output, {**fields, "request": rollout.as_json(result)}, text)
+        print_result(output, {**fields, "request": rollout_json.as_json(result)}, text)
         raise click.exceptions.Exit(1 if result.estimate.late else 0)
+    result = _with_preview_note(result, answer, output) if answer else result
     if output in {"html", "svg"}:
         # Imported here so that text and JSON output do not have to wait for Jinja to load.
         from noderotation.page.document import render_html, render_svg  # noqa: PLC0415
@@ -120,6 +123,15 @@ def command(
         click.echo(render_answer(whole, result, selection, output, complete=complete))
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _with_preview_note(report: Report, answer: rollout.Answer, output: str) -> Report:
+    """Return the report with a first note about the previewed request and its warnings."""
+    note = " ".join([rollout.confirmation(answer), *answer.request.warnings])
+    if output == "svg":
+        # The picture has no place for notes.
+        print_text(printable(note), err=True)
+    return replace(report, notes=[Note(note), *report.notes])
 
 
 @contextmanager

@@ -7,7 +7,7 @@ the usual order.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, tzinfo
@@ -43,7 +43,7 @@ from noderotation.flags.values import zone_flag
 from noderotation.inputs.access import Access
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
-from noderotation.output import rollout
+from noderotation.output import rollout, rollout_json
 
 
 class _Wish(NamedTuple):
@@ -128,11 +128,11 @@ def command(
     selectors, by, zone = wish
     _check_combination(selectors, cancel=cancel, has_deadline=by is not None)
     with access.connect() as cluster:
+        if cancel:
+            print_result(output, *_cancel(cluster, selectors, dry_run=dry_run))
+            return
         server_time = cluster.server_time() or datetime.now(UTC)
         fleet = _read_nodeclaims(cluster, selectors)
-        if cancel:
-            print_result(output, *_cancel(cluster, fleet, selectors, dry_run=dry_run))
-            return
         request = _request_of(selectors, fleet, server_time)
         if selectors.created_before is not None:
             selectors = replace(
@@ -154,7 +154,9 @@ def command(
                 f" the rotation: {error}"
             )
     answer = rollout.Answer(selectors, request, estimate, zone, dry_run, notes, failure)
-    print_result(output, rollout.as_json(answer), rollout.as_text(answer, complete=complete))
+    print_result(output, rollout_json.as_json(answer), rollout.as_text(answer, complete=complete))
+    if dry_run and by and estimate.late:
+        raise click.exceptions.Exit(1)
 
 
 def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool) -> None:
@@ -244,10 +246,39 @@ def _set_due(cluster: AdminClient, claims: Iterable[Claim], value: str | None) -
             ) from error
 
 
-def _cancel(
-    cluster: AdminClient, fleet: Fleet, selectors: Selectors, *, dry_run: bool
-) -> tuple[Json, str]:
-    marked = [c for c in fleet.claims.values() if c.due_requested and selectors.match(c)]
+def _cancel(cluster: AdminClient, selectors: Selectors, *, dry_run: bool) -> tuple[Json, str]:
+    result = rollout_json.subject_json(selectors, []) | ({"dryRun": True} if dry_run else {})
+    try:
+        fleet = _read_nodeclaims(cluster, selectors)
+        marked = [c for c in fleet.claims.values() if c.due_requested and selectors.match(c)]
+        pools = _remove_requests(cluster, fleet, marked, dry_run=dry_run)
+    except Refused as error:
+        if selectors.pool is None or dry_run:
+            raise
+        # The request for a whole NodePool needs no permission for NodeClaims.
+        cluster.annotate_nodepool(selectors.pool, lambda _: {names.DUE_BEFORE: None})
+        note = f"Requests made with --image, --drifted or --claim may remain, because {error}"
+        text = f"NodePool {selectors.pool} no longer has a --created-before request. {note}"
+        return result | {"notes": [note]}, text
+    if selectors.claim is None:
+        claims = [claim for pool in fleet.pools() for claim in requested_claims(fleet, pool)]
+        result |= {} if selectors.pool else {"nodePools": pools}
+        return result, rollout.cancellation(selectors, pools, claims, dry_run=dry_run)
+    claim = fleet.claims[selectors.claim]
+    with suppress(ClusterError):
+        pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(claim.pool))
+        if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
+            return result | {"dueWithNodePool": True}, (
+                f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
+                f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
+            )
+    return result, rollout.cancellation(selectors, pools, marked, dry_run=dry_run)
+
+
+def _remove_requests(
+    cluster: AdminClient, fleet: Fleet, marked: Sequence[Claim], *, dry_run: bool
+) -> list[str]:
+    """Remove the requests from the NodePools and the ``marked`` NodeClaims. Return the affected NodePools."""
     with_cutoff = {pool.name for pool in fleet.pools() if pool.due_before is not None}
 
     def cancel_pool(name: str) -> None:
@@ -258,18 +289,7 @@ def _cancel(
     pools = sorted(with_cutoff | {claim.pool for claim in marked})
     if not dry_run:
         change_pools(pools, cancel_pool)
-    if selectors.claim is None:
-        claims = [claim for pool in fleet.pools() for claim in requested_claims(fleet, pool)]
-        return rollout.cancellation(selectors, pools, claims, dry_run=dry_run)
-    claim = fleet.claims[selectors.claim]
-    with suppress(ClusterError):
-        pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(claim.pool))
-        if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
-            return {"nodeClaim": claim.name, "due": False, "dueWithNodePool": True}, (
-                f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
-                f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
-            )
-    return rollout.cancellation(selectors, pools, marked, dry_run=dry_run)
+    return pools
 
 
 def _estimate(

@@ -35,12 +35,13 @@ from noderotation.inputs.forecast_source import open_listing, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.json_output import status_json
 from noderotation.output.layout import printable
-from noderotation.output.text import status_text
+from noderotation.output.status import status_text
 
 
 @click.command(name="status")
 @click.argument("pool", required=False)
 @click.argument("paths", nargs=-1, metavar="[FILE]...")
+@click.option("--pool", "pool_flag", metavar="NAME", help="Show only this NodePool, as POOL does.")
 @click.option(
     "-w",
     "--watch",
@@ -53,6 +54,7 @@ def command(
     *,
     pool: str | None,
     paths: tuple[str, ...],
+    pool_flag: str | None,
     watch: bool,
     source: Source,
     assumed: Assumptions,
@@ -69,7 +71,8 @@ def command(
     when the last of these nodes will have been rotated. DONE leaves out nodes that will expire first. NEXT
     and DONE are "unknown" while the NodePool is blocked and the block has no known end.
     """
-    name, files = split_arguments(() if pool is None else (pool, *paths))
+    arguments = () if pool is None else (pool, *paths)
+    name, files = split_arguments(arguments) if pool_flag is None else (pool_flag, arguments)
     source = replace(source, files=(*source.files, *files))
     with file_hint(name):
         if watch:

@@ -48,11 +48,13 @@ def parse_deadline(text: str | None, now: datetime, zone: tzinfo) -> datetime | 
 
 
 def _parse_time_ahead(text: str, now: datetime, zone: tzinfo) -> datetime:
+    if text.lower() == "now":
+        return now
     with suppress(ValueError):
         return add_clamped(now, parse_flag_duration(text))
     if text and (match := re.fullmatch(_DAY_AND_CLOCK, text)):
         day = _named_day(match[1].lower(), now.astimezone(zone).date()) or match[1]
-        text = f"{day} {match[2] or _END_OF_DAY}"
+        text = f"{day} {_END_OF_DAY if match[2] in {None, '24:00'} else match[2]}"
     return parse_time_flag(text, "--by", zone)
 
 
@@ -70,6 +72,8 @@ def parse_created_before(text: str | None, now: datetime, zone: tzinfo) -> datet
         return None
     if text.strip().lower() == "now":
         return NEVER
+    if text.lower() in {"today", "yesterday"}:
+        text = str(_named_day(text.lower(), now.astimezone(zone).date()))
     time = parse_timestamp(text)
     try:
         time = time if isinstance(time, datetime) else parse_time_flag(text, "", zone)

@@ -12,6 +12,7 @@ from forecast.model.request import (
     Selectors,
     UnknownImageError,
     build_request,
+    describe_images,
     requested_claims,
 )
 from forecast.model.request_estimate import estimate_request
@@ -19,6 +20,7 @@ from forecast.model.simulated_node import Assumptions
 from forecast.snapshot import Snapshot
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.zones import load_zone
+from noderotation.console import has_caveat
 from noderotation.flags.request import deadline_flag, parse_deadline
 from noderotation.flags.shared import combined, grouped
 from noderotation.output.rollout import Answer
@@ -71,10 +73,13 @@ def preview(
             raise click.BadParameter(str(error), param_hint="--rotate-image") from None
     else:
         request = Request(tuple(claim for pool in pools for claim in requested_claims(fleet, pool)))
-    if not request.claims:
+    if not request.claims and not any(isinstance(pool.due_before, datetime) for pool in pools):
         raise click.UsageError(
-            "--by checks a rotation request, but no node has one. To preview one, add --rotate-image ID."
+            "No node has a rotation request. To check the deadline for an image, add --rotate-image ID."
+            f" {describe_images(filter(selectors.match, fleet.claims.values()))}"
         )
     estimate = estimate_request(fleet, request, now, assumed, deadline)
     notes = [*request.notes, *(str(note) for note in snapshot.inputs.notes if note.topic is None)]
-    return Answer(selectors, request, estimate, zone, is_preview=True, notes=notes)
+    return Answer(
+        selectors, request, estimate, zone, is_preview=True, notes=notes, is_partial=has_caveat()
+    )

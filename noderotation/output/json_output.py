@@ -22,7 +22,7 @@ from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
-from noderotation.output.rollout import progress_json
+from noderotation.output.rollout_json import progress_json
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress

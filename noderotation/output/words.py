@@ -447,11 +447,11 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
         outlook = "The node will be rotated anyway, so that no node expires while it waits."
     else:
         begins = local(node.last_chance, time_zone)
-        outlook = f"From {begins}, the node cannot wait any longer and will be rotated anyway."
+        outlook = f"From {begins}, noderotation drains the node by force."
         if node.cause.code == Reason.JOB_RUNNING:
             outlook = f"The rotation waits for that, but only until {begins}."
     detail = causes.with_period(node.cause.detail)
-    return f"NodeClaim {node.claim} is skipped ({node.cause.code}). {detail} {outlook}"
+    return f"NodeClaim {node.claim} is blocked ({node.cause.code}). {detail} {outlook}"
 
 
 def zone_of(policy: Policy | None) -> tzinfo:

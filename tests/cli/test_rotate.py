@@ -21,7 +21,7 @@ NO_POLICY = (
     " matches the NodePool's labels."
 )
 REQUESTED = "Requested the rotation of NodeClaim api-1."
-ESTIMATE = "If no rotation fails, the last node will be gone at about "
+ESTIMATE = "The node will be gone at about "
 UNCHECKED = (
     "The request is saved, but the command could not check whether anything will delay the "
     "rotation: "
@@ -51,7 +51,9 @@ def test_a_pool(server: StandIn, run: Run) -> None:
         f"Requested the rotation of 2 nodes created before {BEFORE} in NodePool api (and 1 already"
         " being deleted)."
     )
-    assert NO_POLICY in _flat(done.stdout)
+    assert "No RotationPolicy selects NodePool api, so noderotation rotates no node" in _flat(
+        done.stdout
+    )
     assert annotations_of(server, POOL) == {"own/key": "1", **ours(due_before=BEFORE)}
 
 
@@ -61,7 +63,10 @@ def test_a_pool_as_json(run: Run) -> None:
         "nodePool": "api",
         "createdBefore": BEFORE,
         "nodeClaims": ["api-1", "api-2"],
-        "obstacles": [NO_POLICY, "Will not be replaced: api-4. The node's drain is blocked."],
+        "obstacles": [
+            NO_POLICY,
+            "NodeClaim api-4 will not be replaced. The node's drain is blocked.",
+        ],
         "doneBy": None,
     }
     assert {key: json.loads(done.stdout)[key] for key in released} == released
@@ -98,7 +103,9 @@ def test_the_request_of_a_pool_is_taken_back(server: StandIn, run: Run) -> None:
 def test_one_claim(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-1")
     assert (done.exit_code, done.stdout.splitlines()[0]) == (0, REQUESTED)
-    assert NO_POLICY in _flat(done.stdout)
+    assert "No RotationPolicy selects NodePool api, so noderotation rotates no node" in _flat(
+        done.stdout
+    )
     assert annotations_of(server, CLAIM) == ours(due="true")
     done = run("rotate", "--claim", "api-1", "--cancel", "--output", "json")
     assert json.loads(done.stdout) == {"nodeClaim": "api-1", "due": False}
@@ -137,7 +144,7 @@ def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
         (["api", "--cancel", "--created-before", BEFORE], "Remove --created-before"),
         (["api", "--cancel", "--image", "old"], "Remove --image"),
         (["--claim", "api-1", "--created-before", BEFORE], "cannot be combined with --claim"),
-        (["api", "--created-before", "yesterday"], "'yesterday' is not a time. Write now, a date"),
+        (["api", "--created-before", "lately"], "'lately' is not a time. Write now, a date"),
         (["api", "--drifted", "--by", "2020-01-03"], "23:59 UTC, which is in the past"),
         (["api", "--drifted", "--by", "soon"], "'soon' is not a time. Write a day such as friday"),
         (["api", "--created-before", "2926-11-10T00:00:00Z"], "must not be in the future"),
@@ -204,7 +211,7 @@ def test_it_knows_of_the_hook_server_and_the_nodes(server: StandIn, run: Run) ->
     server.put(NODES, node("node-of-api-1", {"karpenter.sh/do-not-disrupt": "true"}))
     text = _flat(run("rotate", "--claim", "api-1").stdout)
     assert "The hook server is suspended (NODEROTATION_SUSPEND is true)." in text
-    assert "api-1. The Node has the annotation karpenter.sh/do-not-disrupt." in text
+    assert "The Node has the annotation karpenter.sh/do-not-disrupt." in text
     assert "`kubectl annotate node node-of-api-1 karpenter.sh/do-not-disrupt-`" in text
     note = (
         "No rotation starts in NodePool api, because the hook server is suspended"
@@ -309,6 +316,7 @@ def _annotated(server: StandIn) -> str:
         ("--all-pools --image new --image older --drifted", "web-1"),
         ("--all-pools --drifted --created-before 2026-11-05", "api-1"),
         ("--all-pools --created-before 2026-11-05", "api"),
+        ("--all-pools --created-before today", "api db web"),
         ("--all-pools --created-before now", "api db web"),
         ("--all-pools --image new --drifted", ""),
     ],
@@ -390,3 +398,21 @@ def test_a_new_request_does_not_shrink_an_earlier_one(server: StandIn, run: Run)
     done = run("rotate", "api", "--created-before", "2026-11-05")
     assert annotations_of(server, POOL)["noderotation.io/due-before"] == BEFORE
     assert f"created before {BEFORE} still applies" in _flat(done.stdout)
+
+
+@pytest.mark.parametrize(("verb", "path"), [("GET", CLAIMS), ("PATCH", f"{CLAIMS}/db-1")])
+def test_a_pool_is_cancelled_without_permission_for_nodeclaims(
+    fleet: StandIn, run: Run, verb: str, path: str
+) -> None:
+    run("rotate", "--claim", "db-1")
+    run("rotate", "db", "--created-before", "now")
+    fleet.rules.append(forbidding(verb, path))
+    done = run("rotate", "db", "--cancel")
+    assert (done.exit_code, _annotated(fleet)) == (0, "db-1")
+    assert "--claim may remain" in _flat(done.stdout)
+
+
+@pytest.mark.usefixtures("fleet")
+def test_a_late_node_fails_only_a_dry_run(run: Run) -> None:
+    words = ("rotate", "db", "--drifted", "--by", "1m")
+    assert (run(*words, "--dry-run").exit_code, run(*words).exit_code) == (1, 0)

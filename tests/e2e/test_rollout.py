@@ -53,8 +53,8 @@ def test_an_image_is_rolled_out_around_a_blocked_node(
         ran = stage.command("rotate", "--all-pools", "--image", OLD, "--by", "3h")
         say(ran.output)
         assert ran.status == 0, ran.output
-        assert "No: 3 of 4 nodes will be replaced" in ran.output
-        assert f"Late: {blocked}. The Node has the annotation {KEEP}" in " ".join(
+        assert "No: 1 of 4 nodes will miss the deadline" in ran.output
+        assert f"{blocked} will be late. The Node has the annotation {KEEP}" in " ".join(
             ran.output.split()
         )
         for driver in drivers:

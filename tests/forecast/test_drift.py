@@ -183,7 +183,8 @@ def test_the_comparison_says_when_its_baseline_blocks_drift(flags: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "fate"), [("plan", "rotates them within 3h5m"), ("status", "has queued them")]
+    ("command", "fate"),
+    [("plan", "rotates them within 3h5m"), ("status", "All 3 nodes will be gone")],
 )
 def test_a_request_and_a_suspension_change_who_replaces_the_nodes(command: str, fate: str) -> None:
     held = pool(disruption=NO_DRIFT)

@@ -101,7 +101,7 @@ def test_the_cluster_shows_whether_it_has_an_autoscaler(
 ) -> None:
     with serving([policy(NIGHT), pool(), A, *SINGLE, *map(autoscaler, apps)]) as server:
         text = " ".join(run_on(server, tmp_path, command).split())
-    assert ("web can add a Pod" if apps else "will be rotated anyway") in text
+    assert ("web can add a Pod" if apps else "drains the node by force") in text
 
 
 def test_a_lasting_blocker_is_forced_inside_the_last_window() -> None:

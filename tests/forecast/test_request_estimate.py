@@ -22,7 +22,8 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
 from hooks.rotation.model.records import Failures, Move, Revision
 from hooks.rotation.model.selectors import Selector
-from noderotation.output.rollout import Answer, as_json
+from noderotation.output.rollout import Answer
+from noderotation.output.rollout_json import as_json
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
@@ -93,7 +94,7 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
         (
             replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)),
-            "a. The Node has the annotation karpenter.sh/do-not-disrupt",
+            "a will expire before being rotated. The Node has the annotation karpenter.sh/do-not-disrupt",
         ),
         (
             replace(_policy(fallback=True), pool=replace(POOL, static=True)),
@@ -102,13 +103,13 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_policy(suspend=True), "nightly is suspended"),
         (_policy(dry_run=True), "nightly is in dry-run mode"),
         (_pool(freeze=Malformed("true")), "freeze has the invalid value 'true'"),
-        (_pool(freeze=NOW.replace(year=9999)), "expire before being rotated (2 nodes): a, b"),
+        (_pool(freeze=NOW.replace(year=9999)), "expire before being rotated: a, b"),
         (
             replace(
                 _pool(freeze=NOW.replace(year=9999), expire_after=None),
                 claims=tuple(replace(claim, expire_after=None) for claim in CLAIMS),
             ),
-            "Will not be replaced (2 nodes): a, b",
+            "will not be replaced: a, b",
         ),
         (
             _pool(failures=Failures(1, NOW, Move("z", NOW, new=Revision("ami-bad")))),
@@ -117,8 +118,8 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (_pool(expire_after=DAY), "Raise expireAfter"),
         (_pool(static=True), "a replacement node cannot be provisioned first"),
         (_pool(limits={"cpu": Fraction(0)}), "Raise spec.limits"),
-        (_first(ready=False), "a. The Node is not Ready"),
-        (_first(deleting_since=NOW - DAY), "a. The node's drain is blocked"),
+        (_first(ready=False), "a will expire before being rotated. The Node is not Ready"),
+        (_first(deleting_since=NOW - DAY), "a will not be replaced. The node's drain is blocked"),
     ],
 )
 def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, says: str) -> None:
@@ -130,8 +131,8 @@ def test_no_end_is_promised_while_something_is_in_the_way(seen: Observation, say
 @pytest.mark.parametrize(
     ("kind", "outlook", "done_by"),
     [
-        ("ReplicaSet", "Will be drained by force", date(2026, 12, 29)),
-        ("Job", "Blocked for now", None),
+        ("ReplicaSet", "will be drained by force", date(2026, 12, 29)),
+        ("Job", "must wait", None),
     ],
 )
 def test_a_protected_pod_is_named_and_counts_in_the_estimate(
@@ -139,7 +140,9 @@ def test_a_protected_pod_is_named_and_counts_in_the_estimate(
 ) -> None:
     pod = Pod("web", "shop", node_name="a", controller_kind=kind, do_not_disrupt="true")
     ahead = _outlook(_first(termination_grace_period=5 * MINUTE), "a", pod)
-    assert _obstacles(ahead) == [f"{outlook}: a. Pod shop/web has karpenter.sh/do-not-disrupt."]
+    assert _obstacles(ahead) == [
+        f"NodeClaim a {outlook}. Pod shop/web has karpenter.sh/do-not-disrupt."
+    ]
     assert (ahead.done_by and ahead.done_by.date()) == done_by
 
 

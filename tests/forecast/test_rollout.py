@@ -47,6 +47,7 @@ def causes(answer: Any) -> dict[str, str]:
     ("flags", "meant"),
     [
         ("Friday", "06T23:59:59"),
+        ("fri24:00", "06T23:59:59"),
         ("mon", "02T23:59:59"),
         ("tomorrow", "03T23:59:59"),
         ("2026-11-06", "06T23:59:59"),
@@ -71,7 +72,9 @@ def test_the_forms_of_a_deadline(flags: str, meant: str) -> None:
         ("--rotate-image old --by 2026-11-01", "is in the past"),
         ("--rotate-image old --by 2026-13-01", "is not a time"),
         ("--rotate-image old --by fri -o html", "--by needs --output text or json"),
-        ("--by fri", "add --rotate-image ID"),
+        ("--by fri", "add --rotate-image ID. The nodes have these images: old"),
+        ("--rotate-image old --by now", "is in the past"),
+        ("--rotate-image old --rotate-image arm", "again without 'arm'"),
     ],
 )
 def test_bad_input(flags: str, says: str) -> None:
@@ -83,8 +86,8 @@ def test_a_blocked_node_does_not_hide_the_end_of_the_others() -> None:
     objects = [policy(), POOL, imaged("a"), imaged("b", grace=None), pod("db", "b"), budget("db")]
     answer = previewed("--by fri", *objects)
     assert (answer["doneBy"], answer["unblockedDoneBy"]) == (None, at("2h15m"))
-    assert answer["deadline"]["late"] == answer["deadline"]["lateWithChanges"] == ["b"]
-    assert (answer["deadline"]["changes"], answer["nodes"][1]["goneAt"]) == ([], None)
+    assert answer["deadline"]["late"] == ["b"]
+    assert (answer["deadline"]["lateWithChanges"], answer["nodes"][1]["goneAt"]) == ([], None)
     assert "PodDisruptionBudget db" in answer["nodes"][1]["message"]
 
 
@@ -168,14 +171,14 @@ def test_nodes_also_end_by_expiry_drift_and_deletion() -> None:
         "stuck": "DrainBlocked",
         "will-stick": "DrainBlocked",
     }
-    assert "Karpenter does not replace the Drifted node" in answer["nodes"][2]["message"]
+    assert "Karpenter does not replace Drifted nodes" in answer["nodes"][2]["message"]
 
 
 def test_pools_that_need_the_same_change_share_a_sentence() -> None:
     web = pool("web", ours(freeze=at("100h")), disruption=NO_DRIFT)
     answer = previewed("--by 12h", policy(), FROZEN, web, imaged("a"), imaged("b", of="web"))
     assert answer["deadline"]["changes"] == [
-        "In NodePools api and web, end the pause with `noderotation pause POOL --cancel`."
+        "In NodePools api, web: end the pause with `noderotation pause POOL --cancel`."
     ]
 
 
@@ -192,6 +195,8 @@ def other_type(made: Object) -> Object:
     ("nodes", "warnings"),
     [
         ([imaged("a")], 0),
+        ([imaged("a", drift="CapacityReservationDrift")], 1),
+        ([imaged("a", drift=""), imaged("b", "310h", "rolled-back")], 1),
         ([imaged("a", drift="")], 1),
         ([imaged("a", drift="SubnetDrift")], 1),
         ([imaged("a"), imaged("b", "310h", drift="")], 1),
@@ -211,7 +216,7 @@ def test_the_answer_fits_one_screen(monkeypatch: pytest.MonkeyPatch) -> None:
     objects = [policy(), POOL, *map(imaged, names), *(pod("db", n, KEPT) for n in names[:9])]
     done = run("plan --rotate-image old --by today", *objects)
     lines = done.stdout.splitlines()
-    assert lines[0] == "No: 3 of 60 nodes will be replaced by Mon 2026-11-02 23:59 UTC."
+    assert lines[0] == "No: 57 of 60 nodes will miss the deadline of Mon 2026-11-02 23:59 UTC."
     assert (done.exit_code, len(lines) < 24, max(map(len, lines)) <= 80) == (1, True, True)
     everything = run("plan --rotate-image old --by today --all", *objects).stdout
     assert sum(name in everything for name in names) == 57
@@ -246,11 +251,100 @@ def test_status_shows_the_progress(on_pool: Object, on_claim: Object, newer: int
     text = run("status", *objects).stdout
     assert text.startswith("Requested rotations: 3 nodes left (1 in progress, 1 blocked).\n")
     assert "will be gone at about Mon 2026-11-02 02:15 UTC." in text
-    assert run("plan --by fri", *objects).stdout.startswith("No: 2 of 3 nodes")
+    assert run("plan --by fri", *objects).stdout.startswith("No: 1 of 3 nodes")
 
 
 def test_status_shows_a_complete_request() -> None:
     text = run(
         "status", policy(), pool(marks=ours(due_before=at("-2h"))), node("new", "335h")
     ).stdout
-    assert text.startswith("The rotation request for api is complete")
+    assert text.startswith("The rotation request for NodePool api is complete")
+
+
+@pytest.mark.parametrize(
+    ("blocked", "change"),
+    [
+        (
+            [policy(), POOL, imaged("a"), pod("db", "a"), budget("db")],
+            "PodDisruptionBudget shop/db",
+        ),
+        ([policy(), POOL, imaged("a"), pod("db", "a", KEPT)], "do-not-disrupt from Pod shop/db-a"),
+        ([policy(), POOL, imaged("a", marks=KEPT)], "do-not-disrupt from Node a"),
+        ([policy(), pool(disruption=NO_DRIFT, limits={"cpu": "0"}), imaged("a")], "spec.limits"),
+        ([policy(), pool(disruption=NO_DRIFT, replicas=1), imaged("a")], "strategy: Recreate"),
+        ([POOL, imaged("a")], "Create a RotationPolicy"),
+    ],
+)
+def test_the_removal_of_a_blocker_is_simulated(blocked: list[Object], change: str) -> None:
+    deadline = previewed("--by 12h", *blocked)["deadline"]
+    assert [change in text for text in deadline["changes"]] == [True]
+    assert (deadline["late"], deadline["lateWithChanges"]) == (["a"], [])
+
+
+def test_only_the_changes_that_save_a_node_are_advised() -> None:
+    broken = imaged("broken", marks=KEPT, ready=False)
+    objects = [policy(), POOL, broken, imaged("a", marks=KEPT), *map(imaged, "bcdefgh")]
+    deadline = previewed("--by 12h", *objects)["deadline"]
+    assert deadline["changes"] == [
+        "Remove the annotation karpenter.sh/do-not-disrupt from Node a.",
+        'In RotationPolicy "nightly", set surge.parallelism to 3.',
+    ]
+    assert deadline["lateWithChanges"] == ["broken"]
+
+
+@pytest.mark.parametrize(
+    ("objects", "says"),
+    [
+        ([policy("00:00-24:00"), POOL], "allows 1 rotation at a time, with a cooldown of 10m"),
+        ([policy("00:00-24:00", safety={"canarySoak": "40m"}), POOL], "40m (canarySoak)"),
+        ([pool()], "NodePool disruption budgets"),
+    ],
+)
+def test_what_sets_the_pace_is_named(objects: list[Object], says: str) -> None:
+    assert says in previewed("--by 20m", *objects, *map(imaged, "abc"))["nodes"][2]["message"]
+
+
+@pytest.mark.parametrize("output", ["html", "markdown", "svg"])
+def test_every_format_has_the_warning(output: str) -> None:
+    done = run(
+        f"plan --for 1h --rotate-image old -o {output}", policy(), POOL, imaged("a", drift="")
+    )
+    assert "will probably get the same image" in " ".join(done.output.split())
+
+
+def test_an_image_cannot_send_control_codes() -> None:
+    done = run("plan --rotate-image old", policy(), POOL, imaged("a", image="x\x07"))
+    assert r"x\x07 (1 node)" in done.stderr
+
+
+def test_incomplete_input_gets_no_plain_answer() -> None:
+    done = [policy(), pool(marks=ours(due_before=at("-2h"))), imaged("new", "335h")]
+    assert run("plan --by fri", *done).exit_code == 0
+    partial = [*done, imaged("b")["items"][1]]
+    for command in ("status", "plan --by fri"):
+        assert "is complete" not in run(command, *partial).stdout
+    assert "Yes" not in run("plan --rotate-image old --by fri", *partial).stdout
+
+
+def test_status_counts_the_nodes_beyond_the_forecast() -> None:
+    nodes = [imaged(name, marks=ours(due="true")) for name in "abcde"]
+    text = run("status --for 12h --pool api", policy(), POOL, pool("web"), *nodes).stdout
+    assert ("too short for 2 nodes" in text, "web" in text) == (True, False)
+
+
+def test_status_says_each_thing_once_on_one_screen() -> None:
+    due, pause = ours(due="true"), ours(freeze=at("1h"))
+    pools = [pool(name, pause, disruption=NO_DRIFT) for name in ("api", "db", "ci", "web")]
+    nodes = [
+        imaged("a", marks=due),
+        imaged("b", marks=due),
+        imaged("kept", of="db", marks=due | KEPT),
+    ]
+    text = run("status", policy(), *pools, *nodes, pod("db", "b"), budget("db")).stdout
+    assert text.startswith("Rotations are paused until Mon 2026-11-02 01:00 UTC.")
+    assert "Mon 02:15 (1 blocked)" in text
+    assert (text.count("do-not-disrupt"), "Drifted" in text, text.count("\n") < 24) == (
+        1,
+        False,
+        True,
+    )

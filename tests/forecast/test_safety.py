@@ -225,7 +225,7 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
     assert (told["reason"], told["candidates"], told["willExpire"]) == ("PodProtected", 0, 1)
     text = " ".join(run("status", *world).stdout.split())
     assert text.count("Pod shop/web-a") == 1
-    assert "From Tue 2026-11-03 04:18 UTC, the node cannot wait any longer" in text
+    assert "From Tue 2026-11-03 04:18 UTC, noderotation drains the node by force" in text
 
 
 # --- Halts ---

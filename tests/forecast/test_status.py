@@ -28,7 +28,7 @@ def test_many_skipped_nodes_are_listed_only_for_a_single_pool() -> None:
         for command in ("status", "status api")
     )
     assert [text.count("waits until the Job has finished") for text in (both, one)] == [2, 5]
-    assert "3 more nodes are skipped. Add the NodePool's name to see them." in both
+    assert "3 more nodes are blocked. Add --pool api to see them." in both
 
 
 def test_a_pool_that_waits_for_its_window() -> None:
@@ -45,8 +45,7 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "candidates": 2,
         "blockers": [
             (
-                "NodeClaim c cannot be rotated. The Node has the annotation karpenter.sh/do-not-disrupt."
-                " The do-not-disrupt annotation prevents the rotation of Node c."
+                "NodeClaim c cannot be rotated. Its Node c has the annotation karpenter.sh/do-not-disrupt."
             )
         ],
         "nextEdge": at("2h"),
@@ -78,9 +77,8 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
         "    allows no disruption).",
         "",
-        "NEXT is the time until the NodePool's wait ends, such as for the next window.",
-        "LEFT is the number of nodes that wait for rotation or are being rotated.",
-        "DONE estimates when those nodes will be rotated, except any that expire first.",
+        "NEXT shows when rotations can continue, for example when a window opens.",
+        "LEFT counts the nodes that await rotation. DONE estimates when that is finished.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))

@@ -1,0 +1,85 @@
+"""Format a rotation request and its progress for scripts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from forecast.model.request import Selectors
+from forecast.model.request_outcomes import (
+    Outcome,
+    RequestProgress,
+    last_end,
+    unblocked,
+)
+from noderotation.output.rollout import Answer
+from noderotation.output.rollout_problems import (
+    POOL_WIDE,
+    explain,
+    groups_of,
+)
+
+
+def as_json(answer: Answer) -> dict[str, object]:
+    """Return the answer for scripts."""
+    selectors, request, estimate = answer.selectors, answer.request, answer.estimate
+    obstacles = [answer.failure] if answer.failure else []
+    for pool, texts in estimate.obstacles.items():
+        is_named = selectors.pool or selectors.claim
+        obstacles += (text if is_named else f"NodePool {pool}: {text}" for text in texts)
+    obstacles += (group.describe() for group in groups_of(estimate) if group.code not in POOL_WIDE)
+    deadline = estimate.by and {
+        "by": estimate.by,
+        "inTime": len(estimate.outcomes) - len(estimate.late),
+        "late": [each.claim.name for each in estimate.late],
+        "changes": estimate.changes,
+        "lateWithChanges": sorted(estimate.still_late),
+    }
+    return {
+        **subject_json(selectors, [claim.name for claim in request.claims if not claim.deleting]),
+        "nodePools": request.pools,
+        "dryRun": answer.is_preview,
+        "warnings": request.warnings,
+        "obstacles": obstacles,
+        "doneBy": estimate.done_by,
+        "unblockedDoneBy": last_end(unblocked(estimate.outcomes)),
+        "deadline": deadline,
+        "nodes": [_node_json(each, estimate.by) for each in estimate.outcomes],
+        **({"notes": answer.notes} if answer.notes else {}),
+    }
+
+
+def subject_json(selectors: Selectors, due: Sequence[str]) -> dict[str, object]:
+    """Return the fields that name the request's NodePool or NodeClaim, and the nodes that are ``due``."""
+    if selectors.claim is not None:
+        return {"nodeClaim": selectors.claim, "due": bool(due)}
+    return {
+        "nodePool": selectors.pool,
+        "createdBefore": selectors.created_before,
+        "nodeClaims": due,
+    }
+
+
+def _node_json(outcome: Outcome, by: datetime | None) -> dict[str, object]:
+    claim, cause = outcome.claim, outcome.cause(by)
+    return {
+        "nodeClaim": claim.name,
+        "node": claim.node_name or None,
+        "nodePool": claim.pool,
+        "outcome": outcome.how,
+        "goneAt": outcome.gone_at,
+        "cause": cause and cause.code,
+        "message": cause and explain([cause], [claim.pool]),
+    }
+
+
+def progress_json(request: RequestProgress) -> dict[str, object]:
+    """Return the progress of one NodePool's requests for scripts."""
+    return {
+        "createdBefore": request.created_before,
+        "left": len(request.left),
+        "inProgress": request.in_progress,
+        "blocked": [each.claim.name for each in request.left if each.blocker],
+        "newer": request.newer,
+        "unblockedDoneBy": None if request.is_stalled else last_end(unblocked(request.left)),
+    }
