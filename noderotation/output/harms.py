@@ -15,7 +15,7 @@ from forecast.wording import counted, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
-from noderotation.output.answers.parts import late_troubles, when
+from noderotation.output.answers.parts import late_troubles, when, with_names
 from noderotation.output.pod_risks import describe_risk
 
 _OUTAGE_CAUSES: Final = frozenset(
@@ -133,7 +133,9 @@ def _late_nodes(report: Report) -> Iterator[Harm]:
         life = trouble.nodes[0][0]
         message = f"In NodePool {name}, {trouble.title}, because {trouble.meaning.clause}."
         yield _harm(
-            trouble.code, f"{message} Add `--node {life.claim.name}` for details.", trouble.advice
+            trouble.code,
+            f"{message} Add `--node {life.claim.name}` for details.",
+            with_names(trouble.advice, trouble.code, life),
         )
 
 

@@ -224,7 +224,7 @@ def test_the_answers_about_a_node_and_a_workload() -> None:
     assert "a is Drifted, so Karpenter drains it on Mon 02 Nov 00:05" in said(
         "plan --node a", *world
     )
-    assert "skips it, because the Node has the annotation" in said("plan --node b", *world)
+    assert "not replace it, because the Node has the annotation" in said("plan --node b", *world)
     assert "1 Drifted node that Karpenter drains" in said("plan --workload shop/a", *world)
     assert "Karpenter also replaces 1 Drifted node" in said("plan --next-window", *world)
     page = said("plan --output html", *world)

@@ -209,6 +209,11 @@ def test_the_screen_counts_the_expiries_in_an_exclusion() -> None:
     assert "raise --for" in screen("plan --for 1d", *world)
 
 
+def test_the_advice_names_the_node_in_its_command() -> None:
+    text = screen("plan", policy(), pool(), node("kept", "30h", marks=KEPT))
+    assert "kubectl annotate node kept karpenter.sh/do-not-disrupt-" in text
+
+
 def test_policies_that_select_nothing_are_pointed_out() -> None:
     other = policy(nodePoolSelector={"matchLabels": {"other": "yes"}})
     assert screen("plan", other, pool(), node("a", "30h")).startswith(

@@ -41,8 +41,8 @@ def one_node(
         reason = words.reason(life, report.zone_of(claim.pool))
         yield f"The node is {reason}. {words.OUTCOME_EXPLANATIONS[words.fate(life)]}"
     if life.drift_blocker:
-        yield f"The node is Drifted, but Karpenter skips it, because {life.drift_blocker}."
-    if life.claim.drifted and (offer := drift_outlook.advice(report.drift)):
+        yield f"The node is Drifted, but Karpenter does not replace it, because {life.drift_blocker}."
+    if life.claim.drifted and not life.skip_cause and (offer := drift_outlook.advice(report.drift)):
         yield offer
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
@@ -78,7 +78,7 @@ def _headline(report: Report, life: SimulatedNode) -> str:
             "has been rotating since" if life.rotation.start < report.plan.now else "is rotated on"
         )
         return f"{name} {verb} {start}." + (
-            f" Its deadline is {deadline}." if life.deadline else ""
+            f" It would expire on {deadline}." if life.deadline else ""
         )
     if life.deleted_at is not None:
         is_by_day = report.comparison.hours.include(max(life.deleted_at, report.plan.now))
@@ -88,7 +88,7 @@ def _headline(report: Report, life: SimulatedNode) -> str:
     if life.later_cause is not None or report.policy_of(pool) is None:
         return f"{name} will expire on {deadline}, after the plan ends."
     return (
-        f"{name} is not rotated {parts.period(report)}. Its deadline is {deadline}. Use a longer"
+        f"{name} is not rotated {parts.period(report)}. It expires on {deadline}. Use a longer"
         " --for to see that far."
     )
 
@@ -119,10 +119,7 @@ def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[
         ]
         yield Items("tested change", changes, wanted=3, is_urgent=True)
         return
-    advice = causes.advice(cause.code).replace("POOL", life.claim.pool)
-    if not life.generation:
-        name = life.node_name if cause.code == Reason.OPTED_OUT else life.claim.name
-        advice = advice.replace("NAME", name)
+    advice = parts.with_names(causes.advice(cause.code), cause.code, life)
     preface = "The tested policy changes save other nodes, but not this one. " if tested else ""
     yield f"What to do: {preface}{advice}"
 

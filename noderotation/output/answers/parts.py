@@ -13,6 +13,7 @@ from forecast.report import JOB_NOTE, Report
 from forecast.wording import counted, local
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.output.layout import Block, Items, Table
@@ -90,6 +91,13 @@ def late_troubles(report: Report) -> list[tuple[str, words.Trouble]]:
         if trouble.fate
     ]
     return sorted(late, key=lambda each: -len(each[1].nodes))
+
+
+def with_names(advice: str, code: str, life: SimulatedNode) -> str:
+    """Return the advice for a cause, with the node's names in place of POOL and NAME."""
+    advice = advice.replace("POOL", life.claim.pool)
+    name = life.node_name if code == Reason.OPTED_OUT else life.claim.name
+    return advice if life.generation else advice.replace("NAME", name)
 
 
 def late_nodes(report: Report) -> Items:

@@ -94,8 +94,8 @@ def _drift_sentences(report: Report) -> Iterator[str]:
         )
     elif lives and lives[0].drift_blocker:
         yield (
-            f"The workload runs on {counted(len(lives), 'Drifted node')}. Karpenter skips NodeClaim"
-            f" {lives[0].claim.name}, because {lives[0].drift_blocker}."
+            f"The workload runs on {counted(len(lives), 'Drifted node')}. Karpenter does not replace"
+            f" NodeClaim {lives[0].claim.name}, because {lives[0].drift_blocker}."
         )
     if lives and (offer := drift_outlook.advice(report.drift)):
         yield offer
@@ -128,8 +128,10 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
     moves, outages = side.moves[workload], side.outages
     moved = [move for move in moves if move.left]
     by_day = sum(report.comparison.hours.include(move.left) for move in moved if move.left)
-    count = f" There {'is' if len(moved) == 1 else 'are'} {counted(len(moved), 'Pod move')}"
-    count += f", {by_day} in working hours." if moved else "."
+    count = (
+        f" Drains stop {counted(len(moved), 'Pod')} in all, {by_day or 'none'} in working hours."
+    )
+    count = count if moved else " No drain stops a Pod."
     replicas = report.comparison.replicas[workload]
     ready = sum(replica.pod.ready for replica in replicas)
     stuck = next((move for move in moves if move.how == "stuck"), None)
