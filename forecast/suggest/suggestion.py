@@ -26,8 +26,7 @@ from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
 from forecast.suggest.tuning import pessimistic, tune
-from forecast.wording import counted
-from hooks.rotation.model.name_lists import format_name_list
+from forecast.wording import counted, named
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.values import value_class
 
@@ -252,5 +251,4 @@ def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
 
 def named_pools(names: Iterable[str], limit: int = 10) -> str:
     """Return a phrase such as "NodePool api" or "NodePools api, web"."""
-    pools = sorted(set(names))
-    return f"NodePool{'s' if pools[1:] else ''} {format_name_list(pools, limit)}"
+    return named("NodePool", names, limit)
