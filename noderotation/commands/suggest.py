@@ -18,7 +18,12 @@ from noderotation.flags.shared import grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.output.suggest.render import policies_yaml, suggestion_json, summary_text
+from noderotation.output.suggest.render import (
+    details_text,
+    policies_yaml,
+    suggestion_json,
+    verdict_text,
+)
 
 
 @click.command(
@@ -83,9 +88,13 @@ def command(*, source: Source, request: Request, output: str) -> None:
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     else:
-        parts = [(summary_text(result), True), (policies_yaml(result), False)]
-        # In a terminal, the policies would push the summary off the screen.
-        for text, is_summary in reversed(parts) if sys.stdout.isatty() else parts:
+        parts = [
+            (verdict_text(result), True),
+            (details_text(result), True),
+            (policies_yaml(result), False),
+        ]
+        # In a terminal, the rest would push the verdict off the screen.
+        for text, is_summary in reversed(parts) if sys.stderr.isatty() else parts:
             click.echo(text, err=is_summary, nl=bool(text))
     if result.is_bad:
         raise click.exceptions.Exit(1)

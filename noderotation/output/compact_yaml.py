@@ -8,9 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
-from noderotation.output.layout import printable
+from noderotation.output.layout import SCREEN, printable
 
-WIDTH: Final = 80
 _PLAIN: Final = re.compile(r"[A-Za-z][A-Za-z0-9_./-]*|([0-9]+[hms])+")
 _KEYWORDS: Final = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 """The words that YAML 1.1, which kubectl uses, does not read as text."""
@@ -21,24 +20,17 @@ def yaml_lines(fields: Mapping[str, object], indent: str = "") -> Iterator[str]:
     for key, value in fields.items():
         head = f"{indent}{yaml_line(key)}:"
         line = f"{head} {yaml_line(value)}"
-        is_long = bool(value) and len(line) > WIDTH
+        is_long = bool(value) and len(line) > SCREEN.width
         if isinstance(value, dict) and (is_long or key == "spec"):
             yield head
             yield from yaml_lines(value, f"{indent}  ")
-        elif isinstance(value, list) and is_long:
+        elif isinstance(value, list) and (
+            len(value) > 1 if key == "maintenanceWindows" else is_long
+        ):
             yield head
-            for item in value:
-                yield from _item_lines(item, indent)
+            yield from (f"{indent}- {yaml_line(item)}" for item in value)
         else:
             yield line
-
-
-def _item_lines(item: object, indent: str) -> list[str]:
-    line = f"{indent}- {yaml_line(item)}"
-    if len(line) <= WIDTH or not isinstance(item, dict):
-        return [line]
-    first, *rest = yaml_lines(item, f"{indent}  ")
-    return [f"{indent}- {first.lstrip()}", *rest]
 
 
 def _is_plain(text: str) -> bool:

@@ -18,7 +18,7 @@ from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from noderotation.output.compact_yaml import WIDTH, yaml_line, yaml_lines
+from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
 from noderotation.output.layout import Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
@@ -73,15 +73,10 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
         DEFAULT_WINDOW,
     ):
-        comments["  maintenanceWindows:"] = (
-            "the default hours; see --days, --start, --end, --timezone"
-        )
+        comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
     for line in yaml_lines(_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
-        if comment and len(joined := f"{line} # {printable(comment)}") <= WIDTH:
-            yield joined
-        else:
-            yield from (*Screen(WIDTH).wrap(comment or "", "  # ", "  # "), line)
+        yield f"{line} # {printable(comment)}" if comment else line
 
 
 def _jobs_caveat(draft: Draft) -> str:
@@ -92,15 +87,19 @@ def _jobs_caveat(draft: Draft) -> str:
     return f"Nodes of {named_pools(pools)} can expire if a Job runs over {limit}."
 
 
-def summary_text(suggestion: Suggestion) -> str:
-    """Return the benefit and cost, the NodePool changes and the unsolved problems, as YAML comments."""
-    answer = (
+def verdict_text(suggestion: Suggestion) -> str:
+    """Return the benefit and the cost of the policies, as YAML comments."""
+    return "\n".join((*_comment(_verdict(suggestion)), *_comparison_lines(suggestion)))
+
+
+def details_text(suggestion: Suggestion) -> str:
+    """Return the changes to policies and NodePools, and the unsolved problems, as YAML comments."""
+    decisions = (
         *_describe_left_out(suggestion),
         *_describe_edits(suggestion),
         *suggestion.drift,
     )
-    lines = [*_comment(_verdict(suggestion)), *_comparison_lines(suggestion)]
-    lines += [line for text in answer for line in _comment(text)]
+    lines = [line for text in decisions for line in _comment(text)]
     for change in suggestion.changes:
         need = "Required" if change.required else "Optional"
         effect = ". The existing nodes then become Drifted" if change.drifts else ""
