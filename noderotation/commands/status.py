@@ -65,7 +65,7 @@ def command(
     Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
     the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
 
-    The column NEXT shows when rotations can start again, for example when a maintenance window opens.
+    The column NEXT shows when the wait named in REASON ends, for example when a maintenance window opens.
 
     The column LEFT counts the nodes that are due for rotation or are being rotated, and DONE estimates
     when the last of these nodes will have been rotated. DONE leaves out nodes that will expire first. NEXT

@@ -64,8 +64,8 @@ def _from_files(source: Source, notes: list[str]) -> Snapshot:
         loaded = parse_snapshot(source.documents(notes.append))
     if not loaded.inputs.pools:
         raise InputError(
-            f"No NodePool was found in {', '.join(source.files)}. When you pass a file, the cluster"
-            f" is not read. Also pass a file with the output of `{DUMP_COMMAND}`."
+            f"No NodePool was found in {', '.join(source.files)}. With a file, the cluster is not read."
+            f" Also pass this dump (omit rotationpolicies if that CRD is not installed): `{DUMP_COMMAND}`."
             + "".join(f"\nnote: {note}" for note in notes)
         )
     notes += [*check_completeness(loaded.fleet), *source.subfolder_notes()]

@@ -57,9 +57,11 @@ def check_completeness(fleet: Fleet) -> list[str]:
     if claimed - {"", *fleet.node_pools}:
         lacking.append("NodePools")
     if lacking:
-        print_caveat(
-            f"Cannot tell for the whole cluster: the files seem to lack {', '.join(lacking)}."
-        )
+        sign = f"the files seem to lack {', '.join(lacking)}"
+        namespaces = {pod.namespace for on_node in fleet.pods.values() for pod in on_node}
+        if lacking == ["Pods"] and len(namespaces) == 1:
+            sign = "the files have Pods of just 1 namespace"
+        print_caveat(f"Cannot tell if the answer is complete: {sign}.")
     return [note for notes in by_kind.values() for note in notes]
 
 

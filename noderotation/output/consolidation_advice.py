@@ -139,8 +139,8 @@ def _advise(
             "The budgets' schedules are in UTC, and need no change for daylight saving time."
         )
     replaces = (
-        "Add the budgets below to the budgets that your NodePool already has. To get the "
-        "combined list, pass the NodePool manifest too."
+        "The first budget below is Karpenter's default. Add the rest to your NodePool's budgets, "
+        "or also pass the NodePool manifest to get the full list."
         if pool is None
         else (
             "Replace the NodePool's spec.disruption.budgets with the list below, which already "

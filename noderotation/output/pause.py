@@ -97,7 +97,7 @@ def effect_blocks(
             " To stop those replacements, see docs/holidays.md."
         )
     else:
-        yield f"{unpaused} Your NodePool settings already block drift and consolidation."
+        yield f"{unpaused} Your NodePool settings already block drift, and consolidation of non-empty nodes."
 
 
 def _describe_expiries(effects: PauseEffects, pools: Container[str], pause: str) -> str:

@@ -181,7 +181,7 @@ def finish_sentence(done: Sequence[Outcome], total: int, zone: tzinfo) -> str:
         if len(done) == total
         else f"{len(done):,} of the {total:,} nodes"
     )
-    return f"{nodes} will be gone at about {local(last_end(done), zone)}."
+    return f"{nodes} will be gone by about {local(last_end(done), zone)}."
 
 
 def _problems(answer: Answer, brevity: _Brevity) -> Iterator[str]:

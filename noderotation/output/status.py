@@ -27,8 +27,8 @@ from noderotation.wrapping import fit_lines, terminal_width
 _STATUS_WIDTH: Final = 80
 _UNKNOWN: Final = "unknown"
 _LEGEND: Final = (
-    "NEXT shows when rotations can continue, for example when a window opens.",
-    "LEFT counts the nodes that await rotation. DONE estimates when that is finished.",
+    "NEXT shows when the wait named in REASON ends, for example when a window opens.",
+    "LEFT counts the nodes to rotate. DONE estimates when the last rotation ends.",
 )
 _NOTES: Final = {
     Reason.NO_POLICY: "No RotationPolicy applies. Run `noderotation suggest` to get one."

@@ -21,7 +21,7 @@ NO_POLICY = (
     " matches the NodePool's labels."
 )
 REQUESTED = "Requested the rotation of NodeClaim api-1."
-ESTIMATE = "The node will be gone at about "
+ESTIMATE = "The node will be gone by about "
 UNCHECKED = (
     "The request is saved, but the command could not check whether anything will delay the "
     "rotation: "

@@ -140,7 +140,7 @@ def test_nodes_that_are_stuck_draining_are_counted_and_named(policies: list[Obje
             budget(f"db{days}"),
         )
     plan, status = screen("plan", *objects), screen("status", *objects)
-    assert re.search(r"the 5 nodes|api 5 ", plan)
+    assert re.search(r"with 5 nodes|api 5 ", plan)
     for days in (9, 12, 15):
         assert f"old-{days} for {days}d (blocked by PDB shop/db{days})" in plan
         assert (
@@ -206,6 +206,7 @@ def test_the_screen_counts_the_expiries_in_an_exclusion() -> None:
     assert '1 node in NodePool api will expire during the exclusion "Sale".' in screen(
         "plan", *world
     )
+    assert "1 node in NodePool api will" in screen("plan", *world, pool("unaffected"))
     assert "raise --for" in screen("plan --for 1d", *world)
 
 

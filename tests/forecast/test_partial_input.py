@@ -31,6 +31,8 @@ def notes(command: str, *objects: Object) -> list[str]:
     result = run(f"{command} -o json", *world)
     found: list[str] = json.loads(result.stdout)["notes"]
     assert result.output.startswith("Cannot tell") == bool(found)
+    if any(note.startswith("All Pods") for note in found):
+        assert "Pods of just 1 namespace" in result.stderr
     return found
 
 

@@ -250,7 +250,7 @@ def test_status_shows_the_progress(on_pool: Object, on_claim: Object, newer: int
     }
     text = run("status", *objects).stdout
     assert text.startswith("Requested rotations: 3 nodes left (1 in progress, 1 blocked).\n")
-    assert "will be gone at about Mon 2026-11-02 02:15 UTC." in text
+    assert "will be gone by about Mon 2026-11-02 02:15 UTC." in text
     assert run("plan --by fri", *objects).stdout.startswith("No: 1 of 3 nodes")
 
 

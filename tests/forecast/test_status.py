@@ -77,8 +77,8 @@ def test_a_drain_tells_its_time_its_successor_and_who_holds_it() -> None:
         "  The drain of NodeClaim a is blocked by Pod shop/web-a (PodDisruptionBudget web",
         "    allows no disruption).",
         "",
-        "NEXT shows when rotations can continue, for example when a window opens.",
-        "LEFT counts the nodes that await rotation. DONE estimates when that is finished.",
+        "NEXT shows when the wait named in REASON ends, for example when a window opens.",
+        "LEFT counts the nodes to rotate. DONE estimates when the last rotation ends.",
     ]
     told = status(*world)
     assert (told["phase"], told["nextEdge"], told["doneAt"]) == ("Draining", at("40m"), at("40m"))

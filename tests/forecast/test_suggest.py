@@ -420,3 +420,10 @@ def test_check_and_plan_agree_with_the_verdict_for_random_fleets(seed: int) -> N
     }
     plan = planned(*changed, *result["policies"], flags="--for 30d")
     assert {each["nodeClaim"] for each in plan["missed"]} <= named
+
+
+def test_the_summary_names_the_pod_that_blocks_a_drain_forever() -> None:
+    world = pool(), node("a", "200h", grace=None), pod("db", "a"), budget("db")
+    summary = prose(run("suggest", *world).stderr)
+    assert "not be able to evict Pod" in summary
+    assert "PodDisruptionBudget db" in summary

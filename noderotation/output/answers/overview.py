@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -163,7 +164,7 @@ def _planned_headline(report: Report, pool: str | None) -> str:
     if rest := side.total.drained - rotations:
         work += f" and {counted(rest, 'replacement')} by Karpenter"
     return (
-        f"{verdict}. For the {nodes}{place}, the plan has {work} in the"
+        f"{verdict}. Starting with {nodes}{place}, the plan has {work} in"
         f" {roughly(report.alone.assumed.span)} from {parts.when(report, report.plan.now)}."
     )
 
@@ -177,13 +178,18 @@ def _exclusions(report: Report) -> Iterator[str]:
             if plan.now < exclusion.end and exclusion.start < plan.until:
                 pools.setdefault(exclusion, []).append(each)
 
-    def expiries(period: Exclusion) -> int:
-        times = (life.deadline for each in pools[period] for life in each.lives if life.missed)
-        return sum(period.start <= at < period.end for at in times if at)
+    def expiries(period: Exclusion) -> Counter[str]:
+        return Counter(
+            each.pool.name
+            for each in pools[period]
+            for life in each.lives
+            if life.missed and life.deadline and period.start <= life.deadline < period.end
+        )
 
-    for period in sorted(pools, key=expiries, reverse=True):
-        nodes = counted(count, "node") if (count := expiries(period)) else "No node"
-        place = named("NodePool", (each.pool.name for each in pools[period]))
+    for period in sorted(pools, key=lambda each: expiries(each).total(), reverse=True):
+        by_pool = expiries(period)
+        nodes = counted(by_pool.total(), "node") if by_pool else "No node"
+        place = named("NodePool", by_pool or (each.pool.name for each in pools[period]))
         title = (
             f'"{period.reason.strip()}"'
             if period.reason

@@ -16,6 +16,7 @@ from forecast.wording import counted, local
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
@@ -103,7 +104,7 @@ def details_text(suggestion: Suggestion) -> str:
     for change in suggestion.changes:
         need = "Required" if change.required else "Optional"
         effect = ". The existing nodes then become Drifted" if change.drifts else ""
-        warning = f" (warning {change.fixes})" if change.fixes else ""
+        warning = f" (fixes the warning {change.fixes})" if change.fixes else ""
         heading = _comment(f"{need}: Run this {change.purpose}{warning}{effect}:")
         lines += [] if heading[0] in lines else heading
         lines.append(f"#   {printable(change.command)}")
@@ -139,8 +140,8 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
         [(row.label, row.alone, row.planned, row.verdict) for row in shown],
         Screen().width - len("# "),
     )
-    hours = f" Working hours are {comparison.hours.title}." if "working" in "".join(table) else ""
-    return [*(f"# {line}" for line in table), *_comment(f"The table covers all NodePools.{hours}")]
+    hours = f" Working hours: {comparison.hours.title}." if "working" in "".join(table) else ""
+    return [*(f"# {line}" for line in table), *_comment(f"This covers all NodePools.{hours}")]
 
 
 def _verdict(suggestion: Suggestion) -> str:
@@ -228,6 +229,8 @@ def _describe_nodes(suggestion: Suggestion, problems: Sequence[Problem]) -> str:
     details = sorted(
         {h.hazard.detail for n in nodes for h in n.load.hazards if h.hazard.reason == first.code}
     )
+    if first.code == Reason.DRAIN_CANNOT_END:
+        details = sorted({n.skip_cause.detail for n in nodes if n.skip_cause} - {""})
     why = f"{'for example, ' if details[1:] else ''}{details[0]}" if details else first.meaning
     if first.code == causes.WINDOWS_FULL:
         why = "the maintenance windows are too short to rotate all nodes"
