@@ -210,7 +210,10 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
     elif policies := [e.policy.name for e in pools if e.policy and not e.policy.rotate_drifted]:
         steps.append(f"set rotateDrifted: true in {named('RotationPolicy', policies)}")
     if free := [each.pool.name for each in pools if not each.is_held]:
-        steps.append(f"add {_BUDGET} to the disruption budgets of {named('NodePool', free)}")
+        steps.append(
+            f"stop Karpenter from acting first: add the disruption budget {_BUDGET}"
+            f" to {named('NodePool', free)}"
+        )
     return (
         f"To replace Drifted nodes in maintenance windows, {'. Then '.join(steps)}."
         if steps
@@ -226,7 +229,7 @@ def baseline_caveat(outlooks: Sequence[DriftOutlook]) -> str:
         for life in each.lives
     ):
         return (
-            '"Karpenter alone" includes your disruption budgets that block drift. Without them,'
-            " Karpenter would replace the Drifted nodes itself, with a new node first."
+            '"Karpenter alone" assumes that your disruption budgets still block drift.'
+            " Otherwise Karpenter could replace the Drifted nodes before they expire."
         )
     return ""

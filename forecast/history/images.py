@@ -178,7 +178,7 @@ class ImageQuestion:
         if self._is_past:
             waiting = "The node was not yet replaced at that time."
         elif self._is_requested(age):
-            waiting = "The rotation is requested, but has not finished."
+            waiting = "The rotation is requested. It may be waiting, running or blocked."
         else:
             waiting = "Nobody has requested a rotation."
         return AgeCause.of_all(found or [AgeCause("NotReplaced", waiting)])

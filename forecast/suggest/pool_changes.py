@@ -96,6 +96,6 @@ def _changes_of(needs: Needs, changed: Fleet, outside: int) -> Iterator[PoolChan
             label=f"{POLICY_LABEL}={value}",
         )
     if old.termination_grace_period is None:
-        purpose = f"to end a blocked drain by force after {_GRACE}"
+        purpose = f"so that future drains force-delete Pods after {_GRACE} instead of hanging"
         patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
         yield PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)

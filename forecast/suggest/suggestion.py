@@ -185,8 +185,8 @@ def _describe_drift(
         )
     for each in (each for each in needs if each.drift_harm and not each.left_out):
         yield (
-            f"noderotation does not take over the Drifted nodes of NodePool {each.pool.name},"
-            f" because {each.drift_harm}."
+            f"The Drifted nodes of NodePool {each.pool.name} are left to Karpenter."
+            f" If noderotation rotated them, {each.drift_harm}."
         )
 
 
@@ -243,7 +243,7 @@ def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
         if e.life and e.last_windows and (change := e.life.longer_life)
     }
     return {
-        pool: f"To replace {change.saving:.0%} fewer nodes of {pool}, {change.description}."
+        pool: f"To rotate {pool} a window later ({change.saving:.0%} less often), {change.description}."
         for pool, change in changes.items()
         if change.saving >= WORTHWHILE_SAVING
     }

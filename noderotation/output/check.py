@@ -164,11 +164,15 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
     if entry.last_windows > 0 and lifetime is not None:
-        last = f"{entry.last_windows} windows" if entry.last_windows > 1 else "window"
+        last = (
+            f"one of the last {entry.last_windows} windows"
+            if entry.last_windows > 1
+            else "the last window"
+        )
         if schedule.continuous:
-            last = format_human_duration(schedule.window_lead + schedule.max_rotation_time)
-        expiry = f"it expires at the age of {format_human_duration(lifetime)}"
-        yield f"A node is rotated in the last {last} before {expiry}."
+            last = f"the last {format_human_duration(schedule.window_lead + schedule.max_rotation_time)}"
+        expiry = f"it expires at age {format_human_duration(lifetime)}"
+        yield f"A node is rotated in {last} before {expiry}."
         return
     if not entry.expire_after_valid or (age is not None and age <= ZERO):
         return

@@ -131,8 +131,17 @@ def cost_sentence(comparison: Comparison) -> str:
 
     expected, alone = costs(comparison.expected.total), costs(comparison.alone.total)
     if comparison.expected.total == comparison.alone.total:
-        return f"Cost with Karpenter alone: {alone} (while old and new nodes overlap)."
+        return f"Cost with Karpenter alone: {alone} ({_overlap(comparison.alone)})."
     return f"Cost: {expected}. Karpenter alone: {alone}."
+
+
+def _overlap(side: Side) -> str:
+    """Return what the extra node-hours are, and name the node if one blocked drain causes most of them."""
+    if side.total.blocked:
+        for life, time in side.extra_node_times.items():
+            if not life.generation and time > side.total.extra_node_time / 2:
+                return f"mostly while {life.claim.name} and its replacement overlap"
+    return "while old and new nodes overlap"
 
 
 def _rounded(time: timedelta) -> timedelta:

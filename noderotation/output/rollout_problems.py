@@ -55,6 +55,7 @@ POOL_WIDE: Final = frozenset(
     }
 )
 """The causes that an obstacle of the whole NodePool describes in full."""
+_MAX_NAMES_BEFORE_CAUSE: Final = 10
 
 
 class State(StrEnum):
@@ -86,11 +87,14 @@ class Group(NamedTuple):
         return sorted({each.claim.pool for each in self.outcomes})
 
     def describe(self, max_names: int = sys.maxsize, max_details: int = sys.maxsize) -> str:
-        """Return the names of the NodeClaims, followed by their cause."""
+        """Return the names of the NodeClaims and their cause. A long list of names comes last."""
         names, why = self.names, explain(self.causes, self.pools, max_details)
         if len(names) == 1:
             return f"NodeClaim {names[0]} {self.state}. {why}"
-        return f"{len(names):,} nodes {self.state}: {format_name_list(names, max_names)}. {why}"
+        nodes, listed = f"{len(names):,} nodes {self.state}", format_name_list(names, max_names)
+        if min(len(names), max_names) > _MAX_NAMES_BEFORE_CAUSE:
+            return f"{nodes}. {why} Nodes: {listed}."
+        return f"{nodes}: {listed}. {why}"
 
     def advice(self) -> str:
         """Return what the user can do about the nodes' blocker, or ""."""

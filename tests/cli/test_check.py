@@ -48,7 +48,7 @@ AT_RISK = (
     "See the warnings below."
 )
 CALENDAR = f"""\
-  A node is rotated in the last 2 windows before it expires at the age of 14d.
+  A node is rotated in one of the last 2 windows before it expires at age 14d.
 {CAPACITY}
   Nodes live 7d on average, so they are replaced 2.0 times as often as with Karpenter alone.
   To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average. \

@@ -177,7 +177,7 @@ def test_each_command_says_who_replaces_drifted_nodes(command: str) -> None:
 
 @pytest.mark.parametrize("flags", ["", "--all", "--output html", "--output markdown"])
 def test_the_comparison_says_when_its_baseline_blocks_drift(flags: str) -> None:
-    world, caveat = (policy(rotateDrifted=True), *THREE), "includes your disruption budgets"
+    world, caveat = (policy(rotateDrifted=True), *THREE), "budgets still block drift"
     assert caveat in said(f"plan {flags}", pool(disruption=NO_DRIFT), *world)
     assert caveat not in said(f"plan {flags}", pool(), *world)
 

@@ -189,6 +189,16 @@ def test_an_endless_drain_and_a_failed_attempt_cost_node_time() -> None:
     assert sides("extraNodeSeconds", policy(), pool(), node("a", "44h"), flags=failing) == (0, 901)
 
 
+def test_the_cost_names_the_node_whose_blocked_drain_causes_most_of_it() -> None:
+    stuck = node("a", "30h", grace=None), pod("web", "a", KEPT), pod("till", "a")
+    assert "(mostly while a and its replacement overlap)" in screen("plan --for 3d", pool(), *stuck)
+
+
+def test_the_headline_adds_up_to_the_table_under_an_invalid_policy() -> None:
+    text = screen("plan --for 20d", policy(ageThreshold="soon"), pool(), node("a", "44h"))
+    assert "1 node will expire before being rotated, not counting 1 future node." in text
+
+
 def test_the_change_is_the_difference_of_the_numbers_shown() -> None:
     text = screen("plan --for 3d --provisioning 10m", policy(), pool(), node("a", "44h"))
     assert "0.17 0.33 +0.16 worse" in text

@@ -277,7 +277,7 @@ def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() 
 
 def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() -> None:
     advice, flags = (
-        "To replace 33% fewer nodes of api, raise expireAfter to 342h.",
+        "To rotate api a window later (33% less often), raise expireAfter to 342h.",
         "--days Wed,Sat",
     )
     assert f"ageThreshold: calendar # {advice}" in run(f"suggest {flags}", pool()).stdout

@@ -156,7 +156,13 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
 def _planned_headline(report: Report, pool: str | None) -> str:
     side, names = report.comparison.expected, {each.pool.name for each in report.plan.pools}
     others = [measures.expired for name, measures in side.pools.items() if name not in names]
-    verdict = words.verdict(report.plan) + (words.not_counting(others) if any(others) else "")
+    verdict = words.verdict(report.plan)
+    # Without a valid policy, the plan has only today's nodes, but the table also counts their successors.
+    invalid = {each.pool.name for each in report.plan.pools if each.policy is None}
+    lives = (drain.life for drain in side.drains if drain.life.claim.pool in invalid)
+    if later := sum(life.missed for life in lives if life.generation):
+        verdict += f", not counting {counted(later, 'future node')}"
+    verdict += words.not_counting(others) if any(others) else ""
     nodes = counted(sum(len(report.fleet.claims_of(name)) for name in side.pools), "node")
     place = "" if pool is None else f" of NodePool {pool}"
     rotations = sum(drain.life.rotation is not None for drain in side.drains)

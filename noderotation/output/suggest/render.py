@@ -104,7 +104,7 @@ def details_text(suggestion: Suggestion) -> str:
     for change in suggestion.changes:
         need = "Required" if change.required else "Optional"
         effect = ". The existing nodes then become Drifted" if change.drifts else ""
-        warning = f" (fixes the warning {change.fixes})" if change.fixes else ""
+        warning = f" ({change.fixes})" if change.fixes else ""
         heading = _comment(f"{need}: Run this {change.purpose}{warning}{effect}:")
         lines += [] if heading[0] in lines else heading
         lines.append(f"#   {printable(change.command)}")
