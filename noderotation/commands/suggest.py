@@ -69,7 +69,7 @@ from noderotation.output.suggest.render import (
 @source_flags
 @grouped("request", Request)
 @limited_forecast
-@output_flag("yaml", "json")
+@output_flag("yaml", "json", "cost")
 def command(*, source: Source, request: Request, output: str) -> None:
     """Print RotationPolicies that rotate your nodes in the hours that you allow.
 
@@ -80,13 +80,16 @@ def command(*, source: Source, request: Request, output: str) -> None:
 
     Standard output has only the policies, so you can pipe it to `kubectl apply -f -`. Standard error has
     their benefit and cost, the changes that your NodePools need, and what remains unsolved. The exit status
-    is 1 if a node will still expire.
+    is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
     """
     cluster, now = read_snapshot(source)
     _check_pools(request, sorted(cluster.fleet.node_pools))
     result = suggest(cluster, now, request)
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
+    elif output == "cost":
+        click.echo(verdict_text(result))
+        click.echo("# Omit `--output cost` to see the policies and the required changes.")
     else:
         parts = [
             (verdict_text(result), True),

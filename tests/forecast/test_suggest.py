@@ -302,6 +302,13 @@ def test_a_large_fleet_fits_on_one_screen() -> None:
     assert_no_problems([f"{lines} lines"] if lines > 24 else [])
 
 
+def test_the_cost_can_be_printed_alone() -> None:
+    world = [pool(), *nodes(2, "100h")]
+    *cost, hint = run("suggest --output cost", *world).stdout.splitlines(keepends=True)
+    assert run("suggest", *world).stderr.startswith(f"{''.join(cost)}# The input contains no Pods")
+    assert ("Nodes replaced" in "".join(cost), "Omit" in hint) == (True, True)
+
+
 def test_a_terminal_ends_with_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
     said = example().output

@@ -89,8 +89,8 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     yield GAP
     if pool is not None or not report.has_policy:
         yield (
-            "No RotationPolicy applies. Run `noderotation suggest` to get one, and to see"
-            " noderotation's cost and benefit."
+            "No RotationPolicy applies. Run `noderotation suggest` to get one. To see only its cost and"
+            " benefit, add `--output cost`."
         )
 
 
