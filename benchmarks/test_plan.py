@@ -9,7 +9,7 @@ from subprocess import run
 
 import pytest
 
-from benchmarks.runs import median_of_runs
+from benchmarks.runs import median_of_runs, require_below
 from tests.forecast.dumps import Object, at, budget, dump, fleet, pod
 from tests.forecast.large_fleet import large_fleet
 
@@ -47,8 +47,7 @@ def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
 def test_a_month_of_100_nodes(tmp_path: Path, spread: float) -> None:
-    used = median_of_runs(lambda: measured(tmp_path, fleet(100, 14, spread=spread), "30d"))
-    assert used["seconds"] < 1
+    require_below({"seconds": 1}, lambda: measured(tmp_path, fleet(100, 14, spread=spread), "30d"))
 
 
 def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:

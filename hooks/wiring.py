@@ -32,6 +32,7 @@ from hooks.cluster.verbs import Api, ApiClient
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
 from hooks.history.retention import Retention
+from hooks.protocol.apps import build_validators
 from hooks.settings import Settings
 from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
@@ -110,6 +111,7 @@ def build_eviction_app(
     eviction. ``not_after`` supplies the certificate expiry metric. It returns the expiry time of the serving
     certificate as a Unix timestamp, or None if there is no certificate.
     """
+    build_validators()
     metrics, evictions = Metrics(), EvictionMetrics()
     metrics.add(evictions)
     metrics.add(CertificateExpiryMetric(not_after))

@@ -49,9 +49,11 @@ _POD_TEMPLATE_HASH: Final = "pod-template-hash"
 _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
 
-# Build the validators at start-up, so that the first eviction does not wait for them.
-for _shape in (EvictedPodShape, EvictedPodSpec, ReplicaSetShape, DeploymentShape):
-    adapter_for(_shape)
+
+def build_validators() -> None:
+    """Build the validators now, so that the first eviction does not wait for them."""
+    for shape in (EvictedPodShape, EvictedPodSpec, ReplicaSetShape, DeploymentShape):
+        adapter_for(shape)
 
 
 def parse_pod(value: object) -> Pod:
