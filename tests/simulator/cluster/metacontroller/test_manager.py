@@ -75,8 +75,16 @@ def test_events_of_parents_attachments_and_related_objects_bring_a_sync_at_once(
         run.wait_for(lambda: list(run.hook.last["related"]["Node.v1"]) == ["n"])
         run.api.put(node("n", pool="q"))
         run.wait_for(lambda: not run.hook.last["related"]["Node.v1"])
+        before = len(run.hook.syncs)
         run.api.take_away(pod("x"))
-        run.wait_for(lambda: not run.hook.last["attachments"]["Pod.v1"])
+        # The Pod is created again at once, so the last sync may already have it back.
+        run.wait_for(
+            lambda: (
+                not all(
+                    json.loads(s.body)["attachments"]["Pod.v1"] for s in run.hook.syncs[before:]
+                )
+            )
+        )
 
 
 def test_a_controller_is_stopped_when_its_object_goes() -> None:
