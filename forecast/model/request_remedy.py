@@ -22,9 +22,9 @@ from forecast.model.request_outcomes import QUEUE_CAUSES, Outcome
 from forecast.model.simulation import InitialPoolState
 from forecast.wording import all_named
 from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.lane import MAX_LANES
 from hooks.rotation.model.policy import Policy, Safety
 
-_MAX_PARALLELISM: Final = 50
 _MAX_SIMULATED_NODES: Final = 10_000
 """After so many nodes in all trials together, the remaining changes stay at full strength."""
 
@@ -141,7 +141,7 @@ def _policy_ladders(policy: Policy, now: datetime, by: datetime) -> Iterator[lis
         yield [change(f"set surge.cooldownAfter to {pause}", cooldown_after=SHORT_PAUSE)]
     yield [
         change(f"set surge.parallelism to {lanes}", parallelism=lanes)
-        for lanes in range(policy.parallelism + 1, _MAX_PARALLELISM + 1)
+        for lanes in range(policy.parallelism + 1, MAX_LANES + 1)
         if not policy.recreate
     ]
     kept = tuple(each for each in policy.exclusions if each.end <= now or by <= each.start)
