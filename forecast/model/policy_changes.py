@@ -28,6 +28,8 @@ TESTED_CAUSES: Final = _DUE_TOO_LATE | _JOBS | _FAILURES | _STATIC
 _MINUTES_PER_DAY: Final = 24 * 60
 _EVERY_DAY: Final = frozenset(range(7))
 _MAX_PARALLELISM: Final = 10
+DEFAULT_WINDOW: Final = Window("UTC", _EVERY_DAY, 2 * 60, 6 * 60)
+"""The maintenance window that the commands propose for a NodePool that has none."""
 SHORT_PAUSE: Final = timedelta(minutes=2)
 
 

@@ -9,23 +9,21 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from fractions import Fraction
-from typing import Final
 
 from forecast.model.fleet import Fleet
-from forecast.model.policy_changes import own_recreate_policy
+from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.wording import all_named
 from hooks import names
 from hooks.rotation.checks.hazards import find_hazards
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod, pdb_selects_pod
-from hooks.rotation.model.policy import DEFAULT_POLICY, Policy, Window
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance, specificity
+from hooks.rotation.policy.windows import format_clock
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
-
-_NIGHTLY: Final = Window("UTC", frozenset(range(7)), 2 * 60, 6 * 60)
 
 
 def without_blockers(
@@ -61,10 +59,12 @@ class _Editor:
         """Add a policy for the NodePools that have none, and one for each static NodePool."""
         policies = self.fleet.policies
         if pools := [p for p in self._pools() if not resolve_governance(policies, p.labels).names]:
-            name = self._add_policy(replace(DEFAULT_POLICY, windows=(_NIGHTLY,)), "nightly", pools)
+            nightly = replace(DEFAULT_POLICY, windows=(DEFAULT_WINDOW,))
+            name = self._add_policy(nightly, "nightly", pools)
             yield (
                 f'Create a RotationPolicy "{name}" for {all_named("NodePool", [p.name for p in pools])},'
-                " with a daily maintenance window from 02:00 to 06:00 UTC."
+                f" with a daily maintenance window from {format_clock(DEFAULT_WINDOW.start)} to"
+                f" {format_clock(DEFAULT_WINDOW.end)} {DEFAULT_WINDOW.timezone}."
             )
         for pool in self._pools():
             if pool.static and (policy := self._policy(pool.name)) and not policy.recreate:

@@ -13,7 +13,7 @@ from typing import Final, Literal
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
-from forecast.model.policy_changes import own_recreate_policy
+from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
 from hooks.rotation.model.durations import ZERO
@@ -34,7 +34,6 @@ from hooks.values import value_class
 
 NAME: Final = "suggested"
 """The name of the first suggested policy. The names of the others begin with it."""
-DEFAULT_WINDOW: Final = Window("UTC", frozenset(range(7)), 2 * 60, 6 * 60)
 GIB: Final = 2**30
 _OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
 

@@ -7,7 +7,7 @@ from typing import Final
 
 import click
 
-from forecast.suggest.needs import DEFAULT_WINDOW
+from forecast.model.policy_changes import DEFAULT_WINDOW
 from hooks.protocol.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.policy import Window

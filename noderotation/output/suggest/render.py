@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from forecast.model import causes
+from forecast.model.policy_changes import DEFAULT_WINDOW
 from forecast.suggest.drafts import Draft
-from forecast.suggest.needs import DEFAULT_WINDOW
 from forecast.suggest.problems import MORE_HOURS, Problem
 from forecast.suggest.suggestion import Suggestion, named_pools
 from forecast.suggest.tuning import SLOWDOWN
