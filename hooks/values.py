@@ -1,10 +1,12 @@
-"""Provides the decorator for dataclasses whose instances never change."""
+"""Provides the decorator for dataclasses whose instances never change, and a fast way to copy them."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, fields
+from functools import cache
 from operator import attrgetter
-from typing import Any, TypeVar, dataclass_transform
+from typing import TYPE_CHECKING, Any, TypeVar, dataclass_transform
 
 _Value = TypeVar("_Value")
 
@@ -26,6 +28,30 @@ def value_class(cls: type[_Value]) -> type[_Value]:
     made.__eq__, made.__hash__, made.__repr__ = equals, lambda self: hash(key(self)), _describe
     result: type[_Value] = made
     return result
+
+
+if TYPE_CHECKING:
+    # mypy verifies the names and types of the changes only for this function.
+    from dataclasses import replace as replace  # noqa: PLC0414
+else:
+
+    def replace(value: _Value, /, **changes: object) -> _Value:
+        """Return a changed copy like ``dataclasses.replace``, but faster, for use in the forecast's loops.
+
+        The constructor must accept all fields by position.
+        """
+        read, positions = _layout(type(value))
+        cls, *arguments = read(value)
+        for name, new in changes.items():
+            arguments[positions[name]] = new
+        return cls(*arguments)
+
+
+@cache
+def _layout(cls: type) -> tuple[Callable[[object], tuple[Any, ...]], dict[str, int]]:
+    """Return a function that reads the class and the fields of an instance, and each field's position."""
+    positions = {each.name: index for index, each in enumerate(fields(cls))}
+    return attrgetter("__class__", *positions), positions
 
 
 def _describe(self: Any) -> str:  # noqa: ANN401 - any dataclass

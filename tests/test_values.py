@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from hooks import values
 from hooks.values import value_class
 
 
@@ -34,6 +35,12 @@ def test_values_are_equal_if_their_class_and_their_compared_fields_are() -> None
     assert equal == {Size(1)}
     assert Size(1) not in (Size(2), Size(1, "b"), OtherSize(1), (1, "a"))
     assert {Nothing()} == {Nothing()}
+
+
+def test_a_changed_copy_keeps_its_class_and_all_other_fields() -> None:
+    original = OtherSize(1, note="kept")
+    copy = values.replace(original, zone="b")
+    assert (copy, copy.note, original) == (OtherSize(1, "b"), "kept", OtherSize(1))
 
 
 def test_a_value_shows_its_fields() -> None:

@@ -22,7 +22,7 @@ class Delays:
     def __init__(self, policy: Policy, now: datetime) -> None:
         self._policy = policy
         self._seconds_by_cause: Counter[Cause] = Counter()
-        self._seconds_at_entry: dict[SimulatedNode, Counter[Cause]] = {}
+        self._seconds_at_entry: dict[SimulatedNode, dict[Cause, int]] = {}
         self._cause: Cause | None = None
         self._cause_since = now
         self.last_skips: dict[SimulatedNode, StartBlocker] = {}
@@ -32,7 +32,7 @@ class Delays:
         """Start counting for a node, unless the node has been queued before."""
         self.record(self._cause, now)
         if node not in self._seconds_at_entry:
-            self._seconds_at_entry[node] = self._seconds_by_cause.copy()
+            self._seconds_at_entry[node] = dict(self._seconds_by_cause)
 
     def record(self, cause: Cause | None, now: datetime) -> None:
         """Record that ``cause``, such as a frozen NodePool, delays all queued nodes from ``now`` on.
@@ -61,7 +61,7 @@ class Delays:
         if node not in self._seconds_at_entry:
             return Cause(causes.DUE_TOO_LATE)
         self.record(self._cause, now)
-        longest = (self._seconds_by_cause - self._seconds_at_entry[node]).most_common(1)
+        longest = (self._seconds_by_cause - Counter(self._seconds_at_entry[node])).most_common(1)
         # If no time was counted, the node only waited for a maintenance window.
         return longest[0][0] if longest else Cause(causes.NO_WINDOW)
 

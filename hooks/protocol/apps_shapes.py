@@ -3,8 +3,6 @@
 :mod:`hooks.protocol.apps` converts the validated objects to dataclasses.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, NotRequired
 
 from pydantic import AliasPath, ConfigDict, Field, StrictBool, StrictInt, with_config

@@ -4,8 +4,6 @@ These are names, timestamps, conditions, owner references, resource quantities, 
 requirements.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from typing import Annotated, Any, Final, NotRequired

@@ -1,7 +1,5 @@
 """Parsing of Deployments, ReplicaSets, StatefulSets, Jobs and their autoscalers into numbers of Pods."""
 
-from __future__ import annotations
-
 from typing import Final, NotRequired
 
 from pydantic import StrictBool, StrictInt

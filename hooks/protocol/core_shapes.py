@@ -5,8 +5,6 @@ annotation key to the Python field name declared here. For example,
 ``noderotation.io/do-not-disrupt-owned`` becomes ``owned``.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, NotRequired
 
 from pydantic import Field, StrictBool, StrictInt

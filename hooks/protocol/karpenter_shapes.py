@@ -7,8 +7,6 @@ example, ``noderotation.io/started-at`` becomes ``started_at``.
 :mod:`hooks.protocol.karpenter` converts the validated objects to dataclasses.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, NotRequired
 
 from pydantic import AliasChoices, Field, OnErrorOmit, StrictInt

@@ -8,8 +8,6 @@ The string formats are in :mod:`hooks.protocol.policy_formats`, and :mod:`hooks.
 converts a validated spec to a dataclass.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import (

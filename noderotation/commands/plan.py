@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -20,14 +20,16 @@ from noderotation.console import print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
-from noderotation.flags.request_preview import PreviewFlags, preview, preview_flags
+from noderotation.flags.request import PreviewFlags, preview_flags
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.output import rollout, rollout_json
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import printable
 from noderotation.output.text import plan_text
+
+if TYPE_CHECKING:
+    from noderotation.output.rollout import Answer
 
 _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
@@ -90,11 +92,18 @@ def command(
         )
     with _progress_reporter() as progress:
         snapshot, now = read_snapshot(source)
-        if answer := preview(asked, snapshot, now, assumed):
+        answer = None
+        if asked.images or asked.by is not None:
+            # Only a preview has to wait for the modules that estimate and format a request.
+            from noderotation.flags.request_preview import preview  # noqa: PLC0415
+
+            answer = preview(asked, snapshot, now, assumed)
             snapshot = replace(snapshot, fleet=answer.request.applied_to(snapshot.fleet))
         forecast = partial(build_report, snapshot, now, assumed, progress)
         result = answer if answer and is_about_request else forecast()
-    if isinstance(result, rollout.Answer):
+    if not isinstance(result, Report):
+        from noderotation.output import rollout, rollout_json  # noqa: PLC0415
+
         fields = plan_json(forecast()) if output == "json" else {}
         text = rollout.as_text(result, complete=complete)
         print_result(output, {**fields, "request": rollout_json.as_json(result)}, text)
@@ -125,9 +134,11 @@ def command(
         raise click.exceptions.Exit(1)
 
 
-def _with_preview_note(report: Report, answer: rollout.Answer, output: str) -> Report:
+def _with_preview_note(report: Report, answer: Answer, output: str) -> Report:
     """Return the report with a first note about the previewed request and its warnings."""
-    note = " ".join([rollout.confirmation(answer), *answer.request.warnings])
+    from noderotation.output.rollout import confirmation  # noqa: PLC0415
+
+    note = " ".join([confirmation(answer), *answer.request.warnings])
     if output == "svg":
         # The picture has no place for notes.
         print_text(printable(note), err=True)

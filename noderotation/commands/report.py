@@ -23,8 +23,7 @@ from noderotation.console import print_note, print_text, to_json
 from noderotation.flags.history import EPILOG, Scope, history_flags
 from noderotation.flags.shared import output_flag
 from noderotation.flags.values import SECOND, duration_flag
-from noderotation.inputs.cluster_reading import OnDemandReader
-from noderotation.inputs.forecast_source import open_listing
+from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.history_source import read_archive, saved_by
 from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json

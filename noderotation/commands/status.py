@@ -30,8 +30,8 @@ from noderotation.console import to_json
 from noderotation.flags.forecast import forecast_flags
 from noderotation.flags.pool_argument import file_hint, split_arguments
 from noderotation.flags.shared import output_flag
-from noderotation.inputs.cluster_reading import OnDemandReader
-from noderotation.inputs.forecast_source import open_listing, read_snapshot
+from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
+from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output.json_output import status_json
 from noderotation.output.layout import printable

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from datetime import date, datetime, timedelta, tzinfo
-from typing import Final
+from typing import Final, NamedTuple
 
 import click
 
 from forecast.wording import local
 from hooks.protocol.weekdays import parse_weekdays
 from hooks.rotation.model.durations import NEVER, add_clamped, parse_flag_duration, parse_timestamp
+from noderotation.flags.shared import combined, grouped
 from noderotation.inputs.times import parse_time_flag
 
 _DEADLINE_FORMS: Final = (
@@ -26,6 +27,27 @@ deadline_flag: Final = click.option(
     metavar="TIME",
     help="Show which requested nodes will not be replaced by this time, and what would help. Write"
     f" {_DEADLINE_FORMS}. A day means its end, in UTC unless you give --timezone.",
+)
+
+
+class PreviewFlags(NamedTuple):
+    """The flags of ``plan`` that describe a rotation request."""
+
+    pool: str | None
+    images: tuple[str, ...]
+    by: str | None
+
+
+preview_flags: Final = combined(
+    click.option(
+        "--rotate-image",
+        "images",
+        metavar="ID",
+        multiple=True,
+        help="Preview `noderotation rotate --image ID` for all NodePools, or for --pool. Repeatable.",
+    ),
+    deadline_flag,
+    grouped("asked", PreviewFlags),
 )
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final, NamedTuple
 
 import click
 
@@ -21,42 +20,16 @@ from forecast.snapshot import Snapshot
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.zones import load_zone
 from noderotation.console import has_caveat
-from noderotation.flags.request import deadline_flag, parse_deadline
-from noderotation.flags.shared import combined, grouped
+from noderotation.flags.request import PreviewFlags, parse_deadline
 from noderotation.output.rollout import Answer
 
 
-class PreviewFlags(NamedTuple):
-    """The flags of ``plan`` that describe a rotation request."""
-
-    pool: str | None
-    images: tuple[str, ...]
-    by: str | None
-
-
-preview_flags: Final = combined(
-    click.option(
-        "--rotate-image",
-        "images",
-        metavar="ID",
-        multiple=True,
-        help="Preview `noderotation rotate --image ID` for all NodePools, or for --pool. Repeatable.",
-    ),
-    deadline_flag,
-    grouped("asked", PreviewFlags),
-)
-
-
-def preview(
-    asked: PreviewFlags, snapshot: Snapshot, now: datetime, assumed: Assumptions
-) -> Answer | None:
-    """Return what ``rotate --dry-run`` would answer, or None if neither flag was given.
+def preview(asked: PreviewFlags, snapshot: Snapshot, now: datetime, assumed: Assumptions) -> Answer:
+    """Return what ``rotate --dry-run`` would answer.
 
     A deadline without images applies to the requests that the cluster already has.
     """
     selectors, by = Selectors(asked.pool, images=asked.images), asked.by
-    if not selectors.images and by is None:
-        return None
     fleet, zone = snapshot.fleet, load_zone(assumed.working_zone or "UTC")
     deadline = parse_deadline(by, now, zone)
     pools = [pool for pool in fleet.pools() if selectors.pool in {None, pool.name}]

@@ -7,7 +7,6 @@ nothing is missing. The last answer is therefore the same as with all objects of
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
@@ -28,8 +27,9 @@ from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volum
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.inputs.drain_objects import WEBHOOKS
-from noderotation.inputs.listing import KINDS, Listing, Query, pods_on_query
-from noderotation.inputs.snapshot import AUTOSCALER
+from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, pods_on_query
+from noderotation.inputs.snapshot import AUTOSCALER, gc_disabled
+from noderotation.inputs.source import Source
 
 Answer = TypeVar("Answer")
 
@@ -226,14 +226,7 @@ class RecordingFleet(Fleet):
 
 
 @contextmanager
-def gc_disabled() -> Iterator[None]:
-    """Disable Python's cyclic garbage collector during the ``with`` block.
-
-    Parsing a large cluster creates millions of objects without reference cycles, and the collector would
-    waste time scanning them.
-    """
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
+def open_listing(source: Source, notes: list[str]) -> Iterator[Listing]:
+    """Connect to the cluster for the ``with`` block. Raise ClickException if reading fails."""
+    with source.connect() as cluster:
+        yield Listing(cluster.connection, notes, REQUIRED_KINDS, before_install=True)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
@@ -13,10 +11,8 @@ from forecast.snapshot import Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
-from noderotation.inputs.cluster_reading import gc_disabled, read_all_pools
-from noderotation.inputs.listing import REQUIRED_KINDS, Listing
 from noderotation.inputs.partial_input import check_completeness
-from noderotation.inputs.snapshot import parse_snapshot
+from noderotation.inputs.snapshot import gc_disabled, parse_snapshot
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
@@ -52,13 +48,6 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     ), now
 
 
-@contextmanager
-def open_listing(source: Source, notes: list[str]) -> Iterator[Listing]:
-    """Connect to the cluster for the ``with`` block. Raise ClickException if reading fails."""
-    with source.connect() as cluster:
-        yield Listing(cluster.connection, notes, REQUIRED_KINDS, before_install=True)
-
-
 def _from_files(source: Source, notes: list[str]) -> Snapshot:
     with gc_disabled():
         loaded = parse_snapshot(source.documents(notes.append))
@@ -73,6 +62,9 @@ def _from_files(source: Source, notes: list[str]) -> Snapshot:
 
 
 def _from_cluster(source: Source, notes: list[str]) -> Snapshot:
+    # A forecast from files does not have to wait for this import.
+    from noderotation.inputs.cluster_reading import open_listing, read_all_pools  # noqa: PLC0415
+
     with open_listing(source, notes) as listing:
         return read_all_pools(listing)
 

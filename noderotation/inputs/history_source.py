@@ -17,8 +17,8 @@ from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import CannotTell
 from noderotation.inputs.archive import parse_archive
-from noderotation.inputs.cluster_reading import gc_disabled
 from noderotation.inputs.documents import STDIN, Document, files_of, source_of
+from noderotation.inputs.snapshot import gc_disabled
 from noderotation.inputs.source import Source
 
 if TYPE_CHECKING:

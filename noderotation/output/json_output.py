@@ -22,7 +22,6 @@ from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
-from noderotation.output.rollout_json import progress_json
 
 if TYPE_CHECKING:
     from forecast.model.pool_status import PoolStatusReport, RotationProgress
@@ -163,6 +162,9 @@ def status_json(
     notes: Sequence[Note],
 ) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
+    # `plan` does not have to wait for this import.
+    from noderotation.output.rollout_json import progress_json  # noqa: PLC0415
+
     return {
         "at": now,
         "pools": [

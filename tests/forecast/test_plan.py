@@ -144,10 +144,15 @@ def test_names_cannot_steer_a_terminal() -> None:
     assert r"a\x1b[2J\nb" in said
 
 
-def test_files_are_planned_without_loading_a_client_or_a_template_engine() -> None:
-    program = (
-        "import sys, noderotation.commands.plan; print({'kubernetes', 'jinja2'} & set(sys.modules))"
-    )
+def test_plan_starts_without_the_modules_that_only_some_plans_need() -> None:
+    optional = {
+        "kubernetes",
+        "jinja2",
+        "forecast.model.request",
+        "hooks.rotation.checks.guards",
+        "noderotation.inputs.listing",
+    }
+    program = f"import sys, noderotation.commands.plan; print({optional} & set(sys.modules))"
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "set()\n"
 
 

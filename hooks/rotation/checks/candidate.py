@@ -72,7 +72,7 @@ class PoolSituation:
     def __init__(self, obs: Observation, policy: Policy, still_drains: str | None = None) -> None:
         self.policy, self.still_drains, self.suspended = policy, still_drains, obs.suspended
         self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
-        self.rotated_claim = obs.lane.anchor
+        self.rotated_claim = self.lane.anchor
         """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
     @lazy
