@@ -212,13 +212,10 @@ class Disruption(Reconciler):
 
     def _later(self, now: datetime) -> list[datetime | None]:
         """Return when an answer may change although nothing is written."""
-        moments = [
+        return [
             *self.context.memory.nominated.values(),
             *(next_change(pool, now) for pool in self._plans.pools()),
             *(protected_until(pod) for pod in self.context.view().pods),
-        ]
-        return [
-            next_tick(one, PERIOD, self._origin) for one in moments if one is not None and one > now
         ]
 
     def _release_forgotten(self) -> None:

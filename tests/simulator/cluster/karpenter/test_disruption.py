@@ -275,4 +275,4 @@ def test_a_budget_for_office_hours_delays_drift_until_they_are_over() -> None:
     drift(cluster)
     cluster.until(lambda: len(cluster.claims()) > 1, timedelta(hours=2))
     assert (cluster.clock.now() - START) >= timedelta(minutes=30)
-    assert (cluster.clock.now() - START) <= timedelta(minutes=31)
+    assert (cluster.clock.now() - START) <= timedelta(minutes=30, seconds=10)
