@@ -16,6 +16,7 @@ from forecast.model.event_queue import EventQueue
 from forecast.model.evictions import Evictions, Tenant
 from forecast.model.fleet import Fleet
 from forecast.model.new_capacity import NewCapacity
+from forecast.model.node_limit import ConfinedPod, NodeLimit, fits_dynamic_pool, has_tight_limit
 from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
 from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode
 from forecast.nodepool_budgets import drift_budgets_of
@@ -46,26 +47,38 @@ class Lives(Protocol):
 
 
 class KarpenterDrift:
-    """Karpenter's drift handling in all NodePools. A NodePool without Drifted nodes costs nothing."""
+    """Karpenter's drift handling in all NodePools. A fleet without Drifted nodes costs nothing."""
 
     def __init__(self, fleet: Fleet, events: EventQueue, assumed: Assumptions) -> None:
         self.fleet, self.events, self.assumed = fleet, events, assumed
         self.evictions = Evictions(fleet, events.now, assumed.job_time)
         self._pools: dict[str, _DriftingPool] = {}
+        self.limits: dict[str, NodeLimit] = {}
 
     def add_pool(self, pool: Pool, nodes: Iterable[SimulatedNode], lives: Lives) -> None:
         """Begin to replace those of the NodePool's existing ``nodes`` that are Drifted."""
         drifted = [node for node in nodes if node.claim.drifted and not node.claim.deleting]
+        if has_tight_limit(pool):
+            self.limits[pool.name] = NodeLimit(pool)
+            self.events.schedule_at(self.events.now, partial(self._follow_drains, pool, lives))
         if pool.drift_is_held:
             for node in drifted:
                 node.drift_blocker = _NO_BUDGET
         elif drifted:
             self._pools[pool.name] = _DriftingPool(self, pool, drifted, lives)
 
+    def _follow_drains(self, pool: Pool, lives: Lives) -> None:
+        """Simulate the NodePool's drains if another NodePool has drift that they can pause."""
+        if self._pools and pool.name not in self._pools:
+            self._pools[pool.name] = _DriftingPool(self, pool, [], lives)
+
     def record_end(self, node: SimulatedNode) -> None:
         """Record that the node expires now, or that a rotation that will delete it starts now."""
         pool = self._pools.get(node.claim.pool)
-        if pool is not None and pool.waiting and not node.claim.deleting:
+        if pool is None or node.claim.deleting:
+            return
+        affected = self._pools.values() if node.claim.pool in self.limits else (pool,)
+        if any(each.waiting for each in affected):
             pool.record_end(node)
 
 
@@ -88,10 +101,12 @@ class _DriftingPool:
         self._always_replaces = pool.static or not any(fleet.pods_on(c.node_name) for c in claims)
         self._busy_until, self._standstill = now, ""
         self._capacity = NewCapacity()
+        self._limits = karpenter.limits
+        self._confined: dict[str, set[str]] = {}
         self._looks: set[datetime] = set()
         # The NodeClaims that exist, those that are initialized, and those that use up the budget.
         self._claims, self._initialized, self._disrupted = set[str](), set[str](), set[str]()
-        newest = max(claim.created for claim in claims)
+        newest = max((claim.created for claim in claims), default=now)
         for claim in claims:
             self._add_existing(claim, newest)
         self.waiting = dict.fromkeys(sorted(drifted, key=self._rank))
@@ -147,13 +162,16 @@ class _DriftingPool:
         self._looks.discard(now)
         allowed, until = self._budgets.allowance(len(self._initialized), now)
         self._explain_standstill(allowed)
-        postponed = 0
+        postponed, pause = 0, self._pause()
         for node in tuple(self.waiting):
             free_at, why = self._blocker(node)
             if free_at <= now and allowed <= len(self._disrupted):
                 node.drift_blocker = self._standstill
                 self._look_at(until)
                 break
+            if free_at <= now and pause:
+                free_at, why = pause
+                postponed += free_at < NEVER
             if free_at <= now:
                 free_at = self._postponed_until(node)
                 postponed += free_at > now
@@ -164,6 +182,14 @@ class _DriftingPool:
             self._look_at(free_at)
             if postponed >= _MAX_POSTPONED:
                 break
+
+    def _pause(self) -> tuple[datetime, str] | None:
+        """Return until when the Pods of a static NodePool pause this NodePool's drift, and why."""
+        now = self._events.now
+        for name, limit in () if self._pool.static else self._limits.items():
+            if (until := limit.pauses_until(now)) > now:
+                return until, f"the limit of NodePool {name} leaves no node for the Pods of a drain"
+        return None
 
     def _postponed_until(self, node: SimulatedNode) -> datetime:
         """Return until when other replacements use up the node's PDBs, or have new nodes starting."""
@@ -240,19 +266,36 @@ class _DriftingPool:
     def _drain(self, node: SimulatedNode, start: datetime) -> tuple[datetime, datetime]:
         """Simulate a drain. Return when it ends and when the new node is created, which may be NEVER."""
         claim, tenants, now = node.claim, self._tenants_of(node), self._events.now
-        capacity_at = start if node.replaced else now + self._provisioning
         usual = max(self._drain_time(claim.termination_grace_period), TICK)
-        end, departures = self._evictions.drain(claim, tenants, start, capacity_at, usual)
+        end = self._evictions.drain_end(claim, tenants, start, usual)
+        limit = self._limits.get(claim.pool)
+        allowed_at = max(limit.reserve(end), now) if limit else now
+        confined = self._confined_pods(node.origin) if limit and not node.replaced else ()
+        ready_at = add_clamped(allowed_at if confined else now, self._provisioning)
+        capacity_at = start if node.replaced else ready_at
+        departures = self._evictions.drain(claim, tenants, start, capacity_at, usual)
         self._events.schedule_at(end, partial(self._remove, claim.name))
         self._busy_until = max(self._busy_until, end if end < NEVER else now)
         movers = [(e, at) for e, at in zip(tenants, departures, strict=True) if e.moves_from]
         self._capacity.add(((e.rank, at) for e, at in movers if e.moves_at(now)), capacity_at)
+        if limit:
+            limit.add(
+                ConfinedPod(e.moves_from, min(at, e.finishes), allowed_at, ready_at)
+                for e, at in movers
+                if e.moves_from and e.pod.key in confined
+            )
         # If every Pod is blocked, Karpenter asks for a new node only when the first one leaves.
         needed = min((self._moves_from(node) or NEVER, *(at for _, at in movers)))
-        created = now if node.rotation else max(needed, now)
+        created = now if node.rotation else max(needed, allowed_at)
         if created < NEVER and not node.replaced:
             self._add_new(node.successor_name, created)
         return end, created
+
+    def _confined_pods(self, origin: str) -> set[str]:
+        if origin not in self._confined:
+            pods = (each.pod for each in self._tenants[origin] if each.moves_from)
+            self._confined[origin] = {p.key for p in pods if not fits_dynamic_pool(self._fleet, p)}
+        return self._confined[origin]
 
     def _add_new(self, name: str, created: datetime) -> None:
         self._claims.add(name)

@@ -50,7 +50,7 @@ class Tenant(NamedTuple):
     # The Pod's PDB, if that allows evictions.
     pdb: Budget | None
     rank: PodRank
-    grace: timedelta
+    pod: Pod
 
     def moves_at(self, at: datetime) -> bool:
         """Return whether Karpenter provisions capacity for the Pod if it disrupts the node at that time."""
@@ -100,7 +100,7 @@ class Evictions:
                 moves_from if reschedulable_pods((pod,)) else None,
                 pdbs[0] if pdbs and pdbs[0].allowed > 0 and not refusals else None,
                 rank_of(pod),
-                pod.grace,
+                pod,
             )
 
     def _settled(self, pdb: Budget) -> Budget:
@@ -135,6 +135,16 @@ class Evictions:
         times = enumerate((earliest, *(back for back, _ in gaps)))
         return next(at for back, at in times if bisect_right(departures, at) - back < pdb.allowed)
 
+    def drain_end(
+        self, claim: Claim, tenants: list[Tenant], start: datetime, usual: timedelta
+    ) -> datetime:
+        """Return when a drain that is not recorded yet would end, which may be NEVER.
+
+        ``usual`` is how long the drain takes if neither a blocked Pod nor another drain delays it.
+        """
+        ends = (min(add_clamped(self._evictable_at(e, start), usual), e.finishes) for e in tenants)
+        return min(max((add_clamped(start, usual), *ends)), _forced_end(claim, start))
+
     def drain(
         self,
         claim: Claim,
@@ -142,27 +152,26 @@ class Evictions:
         start: datetime,
         capacity_at: datetime,
         usual: timedelta,
-    ) -> tuple[datetime, list[datetime]]:
-        """Record a drain, and return when it ends and when each Pod leaves. These times may be NEVER.
-
-        ``usual`` is how long the drain takes if neither a blocked Pod nor another drain delays it.
-        """
-        grace = duration_or_none(claim.termination_grace_period)
-        limit = NEVER if grace is None else add_clamped(start, grace)
-        ends = (min(add_clamped(self._evictable_at(e, start), usual), e.finishes) for e in tenants)
-        end, departures = max((add_clamped(start, usual), *ends)), []
+    ) -> list[datetime]:
+        """Record a drain, and return when each Pod leaves, which may be NEVER."""
+        limit, departures = _forced_end(claim, start), []
         for each in tenants:
-            forced = NEVER if grace is None else max(add_clamped(limit, -each.grace), start)
+            forced = NEVER if limit == NEVER else max(add_clamped(limit, -each.pod.grace), start)
             departures.append(left := min(self._evictable_at(each, start), forced))
             # The snapshot's PDBs already reflect the evictions of the past.
             if each.pdb is not None and self._now <= left < NEVER:
                 back = add_clamped(max(left, capacity_at), min(POD_START, usual))
                 insort(self._gaps[each.pdb.namespace, each.pdb.name], (back, left))
-        return min(end, limit), departures
+        return departures
 
     def _evictable_at(self, tenant: Tenant, start: datetime) -> datetime:
         free = max(tenant.until, start) if tenant.blocker and tenant.blocks_drain else start
         return free if tenant.pdb is None else self.opens_at(tenant.pdb, free)
+
+
+def _forced_end(claim: Claim, start: datetime) -> datetime:
+    grace = duration_or_none(claim.termination_grace_period)
+    return NEVER if grace is None else add_clamped(start, grace)
 
 
 def _protection_end(pod: Pod, now: datetime) -> datetime:

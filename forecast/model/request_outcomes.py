@@ -244,7 +244,7 @@ class _Ends(NamedTuple):
         evictions = Evictions(self.fleet, self.now, self.assumed.job_time)
         tenants = list(evictions.tenants_of(claim, self.policy.safety))
         usual = self.assumed.drain_time(self.policy, claim.termination_grace_period)
-        end, _ = evictions.drain(claim, tenants, start, start, usual)
+        end = evictions.drain_end(claim, tenants, start, usual)
         pods = [
             f"Pod {t.blocker}" for t in tenants if t.blocker and t.blocks_drain and t.until > start
         ]

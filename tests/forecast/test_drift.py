@@ -125,6 +125,25 @@ def test_an_expiry_comes_first_and_uses_up_the_budget() -> None:
     assert [each["nodeClaim"] for each in plan["missed"]] == ["b"]
 
 
+@pytest.mark.parametrize(
+    ("limit", "selector", "expected"),
+    [
+        ("3", {names.NODEPOOL_LABEL: "db"}, "a 00:05, b 00:43, c 00:58"),
+        ("3", {}, ONE_BY_ONE),
+        ("6", {names.NODEPOOL_LABEL: "db"}, ONE_BY_ONE),
+    ],
+)
+def test_pods_that_wait_for_a_static_nodepool_at_its_limit_pause_other_drift(
+    limit: str, selector: Object, expected: str
+) -> None:
+    """The Pods leave at 00:12 and 00:28. The last one has a place when the second node is gone, at 00:38."""
+    static = pool("db", replicas=3, limits={"nodes": limit})
+    nodes = [node(name, "12m", of="db") for name in "xyz"]
+    pods = [pod("db", name, nodeSelector=selector) for name in "xyz"]
+    plan = planned(pool(), *THREE, *PODS, static, *nodes, *pods, budget("db", 1))
+    assert drains(plan) == drains(plan["karpenterAlone"]) == expected
+
+
 def test_a_rotation_keeps_its_node_and_uses_up_the_budget() -> None:
     marks = ours(state="pending", started_at=at("-5m"), do_not_disrupt_owned="true") | KEPT
     plan = planned(

@@ -23,10 +23,6 @@ from tests.support.known_failures import KnownFailure
 from tests.support.sizes import sized
 
 KNOWN = {
-    93: KnownFailure(
-        "Karpenter pauses all drift while expired Pods of a static NodePool at its limit fit on no node",
-        "largest deviation",
-    ),
     95: KnownFailure(
         "Karpenter happens to poll in the seconds for which a PDB is open between two evictions",
         "largest deviation",
