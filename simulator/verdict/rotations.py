@@ -114,6 +114,9 @@ def _follow_successor(rotation: Rotation, moment: Moment, pool: str) -> None:
     up = "" if host is None or missing else claim_of(moment.world, host["metadata"]["name"])
     if up and rotation.ready is None:
         rotation.ready, rotation.successor = moment.change, up
+    elif rotation.successor and moment.change.kind == "NodeClaim":
+        # Karpenter lets Pods onto a Node before it writes the Node's name into the NodeClaim.
+        rotation.successor = claim_of(moment.world, rotation.successor)
     successor = moment.world["NodeClaim"].get(("", up), {})
     if up and rotation.initialized is None and has_condition(successor, "Initialized"):
         rotation.initialized = moment.change

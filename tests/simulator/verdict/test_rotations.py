@@ -40,6 +40,20 @@ def test_a_successor_that_was_lost_counts_from_when_it_was_up_for_good(on: str, 
     assert (found.held.revision, found.host) == (held, on)
 
 
+def test_a_successor_is_named_by_its_nodeclaim_even_if_that_learns_of_the_node_late() -> None:
+    def unregistered(history: histories.HistoryBuilder) -> None:
+        history.gone("NodeClaim", "new")
+        history.put("NodeClaim", "late")
+
+    def registered(history: histories.HistoryBuilder) -> None:
+        history.put("NodeClaim", "late", status={"nodeName": "new"})
+
+    up = GOOD.index(histories.placeholder_running)
+    steps = (*GOOD[:up], unregistered, GOOD[up], registered, *GOOD[up + 1 :])
+    (found,) = rotations(history_of(*steps), POOL)
+    assert (found.successor, found.host) == ("late", "late")
+
+
 def test_one_that_is_lost_holds_nothing() -> None:
     lost = (*histories.GOOD[: histories.GOOD.index(histories.deleted)], histories.placeholder_gone)
     (found,) = rotations(history_of(*lost), POOL)
