@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final, TypeAlias
 
-from hooks.cluster.errors import Conflict, NotFound, Refused
+from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
 from hooks.cluster.events import EventRecorder
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
@@ -29,6 +29,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,
+    DeletePlaceholder,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
     DeregisterNode,
@@ -53,6 +54,8 @@ from hooks.rotation.state.node_marks import (
 _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
 _DENIAL_STATUSES: Final = frozenset({400, 403, 422})
 """The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
+_PLACEHOLDER_TIMEOUT: Final = 1.0
+"""The seconds for which the deletion of a placeholder Pod may delay the response."""
 
 
 class _DeniedError(Exception):
@@ -75,7 +78,7 @@ def _writing(verb: str, kind: str, name: str) -> Iterator[None]:
 
 
 class Applier:
-    """Patches Nodes and NodeClaims, deletes NodeClaims and creates Events for one NodePool sync."""
+    """Sends the patches, deletes and Events of one NodePool sync."""
 
     def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
         # This client has the deadline of the sync, so no API call continues past that deadline.
@@ -124,6 +127,10 @@ class Applier:
                 self._close_or_reopen_node(write)
             case DeleteRotatedClaim():
                 return self._delete_rotated_claim(write)
+            case DeletePlaceholder(namespace, name, uid):
+                # The response omits the Pod, so Metacontroller deletes it if this call fails.
+                with suppress(ClusterError):
+                    self._api.briefly(_PLACEHOLDER_TIMEOUT).delete_pod(namespace, name, uid=uid)
             case DeleteUnusedClaim():
                 self._delete_unused_claim(write)
             case EmitEvent():

@@ -102,6 +102,9 @@ class Api(TimedApi, Protocol):
         Raise NotFound if the NodeClaim does not exist, and Conflict if either value differs.
         """
 
+    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+        """Delete a Pod. Raise NotFound if it does not exist, and Conflict if its UID differs."""
+
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event. Return False if an Event with the same name already exists."""
 
@@ -205,3 +208,8 @@ class ApiClient(BaseClient, Api):
         with self.connection.count("delete", NODECLAIMS):
             path = NODECLAIMS.object_path(name)
             self.connection.delete(path, uid=uid, resource_version=resource_version)
+
+    @override
+    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+        with self.connection.count("delete", PODS):
+            self.connection.delete(PODS.object_path(name, namespace), uid=uid)

@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/component: hooks
     app.kubernetes.io/part-of: noderotation
 rules:
-  # The hook server gets a placeholder Pod to confirm that the new node is ready. At startup, the hook server
-  # deletes placeholder Pods that belong to no active rotation. The ClusterRole above allows listing them.
+  # The hook server gets a placeholder Pod to confirm that the new node is ready. It deletes the Pod when the
+  # drain begins, or at startup if the Pod belongs to no rotation. The ClusterRole above allows listing them.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, delete]

@@ -21,6 +21,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import (
     ClaimGuard,
+    DeletePlaceholder,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
     EmitEvent,
@@ -29,7 +30,7 @@ from hooks.rotation.model.writes import (
     UnprotectNode,
     Write,
 )
-from tests.support.live import CLAIM, NODE, Json, Live
+from tests.support.live import CLAIM, NODE, POD, Json, Live
 from tests.support.scene import STARTED, draining, running, without_pods
 from tests.support.shortly import short
 from tests.support.world import World, uid_of
@@ -42,6 +43,8 @@ TAKE = PatchClaim("old", uid_of("old"), ((names.STATE, "draining"),), GUARD)
 DELETE = DeleteRotatedClaim(
     "api", "old", uid_of("old"), Mode.SURGE, POLICY, suspended=False, now=NOW
 )
+PLACEHOLDER = draining().live()[POD][f"{names.NAMESPACE}/noderotation-surge-old"]["metadata"]
+FREE = DeletePlaceholder(names.NAMESPACE, PLACEHOLDER["name"], PLACEHOLDER["uid"])
 WITHDRAWN = without_pods(running())
 REAP = DeleteUnusedClaim("api", "old", uid_of("old"), POLICY, (), NOW)
 ANNOUNCE = EmitEvent("event-1", "RotationFailed", "failure", warning=True, kind="NodeClaim",
@@ -170,7 +173,31 @@ def test_a_delete_rests_on_uid_and_version_of_the_read() -> None:
 def test_a_delete_that_comes_too_late_stops(error: ClusterError, stopped: Reason) -> None:
     live = _live(draining())
     live.fault = _raising("delete nodeclaims", error)
-    assert _applied(live, DELETE, ANNOUNCE) == (stopped, [], set())
+    assert _applied(live, DELETE, FREE, ANNOUNCE) == (stopped, [], set())
+
+
+def test_the_placeholder_is_deleted_by_the_very_next_call() -> None:
+    live, calls = _live(draining()), list[str]()
+    live.fault = lambda verb, _name: calls.append(verb)
+    assert _applied(live, DELETE, FREE) == (None, ["delete old", f"delete {FREE.name}"], set())
+    assert calls[-2:] == ["delete nodeclaims", "delete pods"]
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        NotFound("gone"),
+        Conflict("other"),
+        Refused(403, "no"),
+        Unavailable("503"),
+        OutOfTime("late"),
+    ],
+)
+def test_a_placeholder_that_cannot_be_deleted_does_not_end_the_sync(error: ClusterError) -> None:
+    live = _live(draining())
+    live.fault = _raising("delete pods", error)
+    written = ["delete old", "event RotationFailed NodeClaim"]
+    assert _applied(live, DELETE, FREE, ANNOUNCE) == (None, written, {"event-1"})
 
 
 @pytest.mark.parametrize("error", [NotFound("gone"), Conflict("changed")])

@@ -45,6 +45,7 @@ def test_these_verbs_and_no_others() -> None:
         "connection",
         "create_event",
         "delete_nodeclaim",
+        "delete_pod",
         "get_node",
         "get_nodeclaim",
         "get_nodepool",
@@ -169,6 +170,14 @@ def test_patches(server: StandIn, verbs: ApiClient) -> None:
             verbs.patch_node(gone, ops)
         with pytest.raises(NotFound):
             verbs.patch_nodeclaim(gone, ops)
+
+
+def test_a_pod_is_deleted_only_if_its_uid_matches(server: StandIn, verbs: ApiClient) -> None:
+    server.put(OURS, {"metadata": {"name": "p", "uid": "u1", "resourceVersion": "5"}})
+    with pytest.raises(Conflict):
+        verbs.delete_pod("node-rotation-system", "p", uid="u0")
+    verbs.delete_pod("node-rotation-system", "p", uid="u1")
+    assert verbs.get_pod("node-rotation-system", "p") is None
 
 
 def test_a_delete_is_of_one_claim_as_it_was_read(server: StandIn, verbs: ApiClient) -> None:

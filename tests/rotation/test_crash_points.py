@@ -30,6 +30,7 @@ FLOOR = 200
 
 CLAIM, FREEZE, UNFREEZE = "PatchClaim", "ProtectNode", "UnprotectNode"
 CANDIDATE, REAP, EVENT = "DeleteRotatedClaim", "DeleteUnusedClaim", "EmitEvent"
+PLACEHOLDER = "DeletePlaceholder"
 BEGINNING = (
     names.ROTATION_STARTED,
     names.SURGE_CLAMP_BAND_EXCEEDED,
@@ -44,13 +45,13 @@ CAN = {
     "start-fallback": {UPDATE},
     "await-successor": {CLAIM, FREEZE, CREATE, REMOVE, *map(TELL.__add__, BEGINNING)},
     "decide-delete": {CLAIM, FREEZE, UPDATE},
-    "delete": {FREEZE, CLAIM, CANDIDATE, REMOVE},
+    "delete": {FREEZE, CLAIM, CANDIDATE, PLACEHOLDER},
     "wait-again": {UPDATE, REMOVE},
     "begin-again": {UPDATE, REMOVE},
     "delete-without-successor": {CLAIM, CANDIDATE, TELL + Reason.FORCEFUL_FALLBACK},
     "withdraw-fallback": {CLAIM, UNFREEZE, UPDATE},
     "abort-fallback": {CLAIM, UNFREEZE, EVENT, UPDATE},
-    "resume-delete": {FREEZE, CANDIDATE, UPDATE, REMOVE},
+    "resume-delete": {FREEZE, CANDIDATE, PLACEHOLDER, UPDATE},
     "step-back": {CLAIM, UPDATE, REMOVE},
     "draining": {FREEZE, EVENT, UPDATE, REMOVE, TELL + Reason.DRAIN_STUCK},
     "completed": {UNFREEZE, EVENT, UPDATE, REMOVE},

@@ -68,12 +68,13 @@ LANDED: Final = thing(POD, workload("late-1", "new"))
 
 @dataclass(frozen=True, slots=True)
 class Effect:
-    """What one write changed: one claim or Node, or an Event (name, outcome) that was created."""
+    """What one write changed: one claim, Node or deleted Pod, or a new Event (name, outcome)."""
 
     claim: Thing | None = None
     node: Thing | None = None
     event: tuple[str, str] | None = None
     deletes: bool = False
+    deleted_pod: Thing | None = None
 
 
 Part: TypeAlias = tuple[str, str | None]
@@ -197,6 +198,15 @@ class Hands:
             raise Conflict("the preconditions don't hold")
         now = CLOCK[self.whole("phase")]
         self.effect = Effect(claim=going(found, now), deletes=True)
+
+    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+        assert namespace == names.NAMESPACE
+        found = self.one("pods", name)
+        if found is None:
+            raise NotFound(name)
+        if found.uid != uid:
+            raise Conflict("the precondition doesn't hold")
+        self.effect = Effect(deleted_pod=found)
 
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]

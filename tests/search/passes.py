@@ -243,6 +243,8 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
     if effect.node is not None:
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
+    if effect.deleted_pod is not None:
+        state = after(state, pods=removed(state.pods, effect.deleted_pod, CLOCK[state.phase]))
     return state
 
 

@@ -57,7 +57,7 @@ from tests.support.happenings import (
     wait,
 )
 from tests.support.mishaps import EVENT, Fault, Journey, Strike
-from tests.support.stage import CLIENT, REMOVE
+from tests.support.stage import CLIENT
 from tests.support.world import YOUNG, World, node, nodeclaim, policy, workload
 
 FALLBACK: Final = {"forcefulFallback": {"enabled": True}}
@@ -214,7 +214,7 @@ TORN: Final = (
         "answer of the delete lost",
         scene.idle,
         (
-            Strike(REMOVE, Fault.DIES_BEFORE, GOING),
+            Strike(DELETE, Fault.DIES_AFTER),
             *on(GOING, drains(wanted=False), undecide),
             *on(DECIDED, drains(wanted=True)),
         ),
@@ -223,7 +223,7 @@ TORN: Final = (
         "answer of the delete lost, drained at once",
         scene.idle,
         (
-            Strike(REMOVE, Fault.DIES_BEFORE, GOING),
+            Strike(DELETE, Fault.DIES_AFTER),
             *on(GOING, lose),
         ),
     ),

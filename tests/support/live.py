@@ -160,6 +160,27 @@ class Live:
         if after == "after":
             raise ClusterError("the answer was lost")
 
+    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+        after = self.fault("delete pods", name)
+        current = self.objects[POD].get(f"{namespace}/{name}")
+        if current is None:
+            raise NotFound(name)
+        if current["metadata"]["uid"] != uid:
+            raise Conflict("the precondition doesn't hold")
+        self.writes.append({"delete": f"pods/{name}", "uid": uid})
+        self.remove_pod(f"{namespace}/{name}")
+        if after == "after":
+            raise ClusterError("the answer was lost")
+
+    def remove_pod(self, name: str) -> None:
+        """Delete a Pod: a bound one terminates until its kubelet says so, another is gone."""
+        pod = self.objects[POD][name]
+        if "nodeName" in pod["spec"]:
+            pod["metadata"].setdefault("deletionTimestamp", self.now)
+            self.touch(pod)
+        else:
+            del self.objects[POD][name]
+
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]
         after = self.fault("create events", name)

@@ -144,15 +144,6 @@ class Cluster(Live):
                 self.watch("create", wanted[name])
                 self._create(name, wanted[name])
 
-    def remove_pod(self, name: str) -> None:
-        """Delete a Pod: a bound one terminates until its kubelet says so, another is gone."""
-        pod = self.objects[POD][name]
-        if "nodeName" in pod["spec"]:
-            pod["metadata"].setdefault("deletionTimestamp", self.now)
-            self.touch(pod)
-        else:
-            del self.objects[POD][name]
-
     def _create(self, name: str, manifest: Json) -> None:
         pod = copied(manifest)
         pod["status"] = {"phase": "Pending", "conditions": []}

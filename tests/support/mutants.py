@@ -127,6 +127,7 @@ MUTANTS = (
         "the placeholder stays beside the drain",
         "one_new_node_each",
         (
+            Substitution("hooks/rotation/steps/drain.py", ", *_free_successor(rotation))", ")"),
             Substitution(
                 "hooks/rotation/steps/drain.py",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n",

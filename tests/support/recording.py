@@ -20,6 +20,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     CloseNode,
+    DeletePlaceholder,
     DeleteRotatedClaim,
     DeleteUnusedClaim,
     DeregisterNode,
@@ -157,6 +158,8 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
             return (kind, name) == (CLIENT[1], node)
         case DeleteRotatedClaim():
             return (kind, name) == (CLIENT[2], write.claim)
+        case DeletePlaceholder():
+            return (kind, name) == (CLIENT[4], write.name)
         case DeleteUnusedClaim():
             return kind == CLIENT[2]
         case EmitEvent():

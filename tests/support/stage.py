@@ -18,7 +18,7 @@ from tests.support.metamodel import Cluster
 
 T = TypeVar("T")
 
-CLIENT = ("patch nodeclaims", "patch nodes", "delete nodeclaims", "create events")
+CLIENT = ("patch nodeclaims", "patch nodes", "delete nodeclaims", "create events", "delete pods")
 """What the hook writes itself, in the words of :class:`tests.support.live.Live`."""
 UPDATE, REMOVE, CREATE = "update parent", "delete attachment", "create attachment"
 ANSWER = (UPDATE, REMOVE, CREATE)
@@ -78,6 +78,11 @@ class Stage(Cluster):
         self._through(
             CLIENT[2], name, lambda: write(name, uid=uid, resource_version=resource_version)
         )
+
+    @override
+    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
+        write = super().delete_pod
+        self._through(CLIENT[4], name, lambda: write(namespace, name, uid=uid))
 
     @override
     def create_event(self, namespace: str, body: Json) -> bool:

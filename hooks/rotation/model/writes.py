@@ -142,6 +142,18 @@ class DeleteRotatedClaim:
 
 
 @value_class
+class DeletePlaceholder:
+    """A request to delete a placeholder Pod without waiting for Metacontroller. It never stops a sync.
+
+    It has no guard of its own, so it must follow the :class:`DeleteRotatedClaim` of the same rotation.
+    """
+
+    namespace: str
+    name: str
+    uid: str
+
+
+@value_class
 class DeleteUnusedClaim:
     """A request to delete a replacement NodeClaim that is left over from a failed rotation.
 
@@ -193,6 +205,7 @@ Write: TypeAlias = (
     | CloseNode
     | ReopenNode
     | DeleteRotatedClaim
+    | DeletePlaceholder
     | DeleteUnusedClaim
     | EmitEvent
 )

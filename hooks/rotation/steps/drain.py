@@ -25,7 +25,7 @@ from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import Write
+from hooks.rotation.model.writes import DeletePlaceholder, Write
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD, SYNC_MARGIN
 from hooks.rotation.reports.events import (
@@ -114,8 +114,16 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
-    """Return the deletion of the old NodeClaim, preceded by Warnings about the harm that it may do."""
-    return (*skipped_wait_events(rotation), *_hazard_warnings(rotation), rotation.deletion())
+    """Return the deletions of the old NodeClaim and the placeholder, after Warnings about their harm."""
+    warnings = (*skipped_wait_events(rotation), *_hazard_warnings(rotation))
+    return (*warnings, rotation.deletion(), *_free_successor(rotation))
+
+
+def _free_successor(rotation: GovernedRotation) -> tuple[Write, ...]:
+    # Metacontroller may delete the Pod only after the first evictions. If an evicted Pod's replacement
+    # preempts the placeholder at that moment, kube-scheduler can leave the replacement pending.
+    pod = rotation.view.pod
+    return (DeletePlaceholder(rotation.view.obs.namespace, pod.name, pod.uid),) if pod else ()
 
 
 def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
