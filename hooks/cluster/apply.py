@@ -3,7 +3,8 @@
 Before each patch or delete, this module reads the Node or NodeClaim again. If a precondition of the
 write now fails (for example, the old NodeClaim is gone), the sync skips its remaining writes. A
 patch that conflicts with another update is retried. A write that admission control or RBAC refuses is
-recorded, and :mod:`hooks.rotation.steps.refusal` decides what follows.
+recorded, and :mod:`hooks.rotation.steps.refusal` decides what follows. The deletion of a placeholder Pod is
+the exception: it needs no read, and its failure is ignored.
 
 :mod:`hooks.rotation` decides what to write, and :mod:`hooks.cluster.events` creates the Events.
 """

@@ -78,9 +78,9 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     if pool is None or lane.delete_decided or not lane.is_rotating(write.claim, write.uid):
         return None
     # The new node must not be deleted while the placeholder Pod exists. An expired timeout does not prove
-    # that the rotation failed, because the timeout comes from the hook request, which could be forged. The
-    # Pod is deleted only when Metacontroller applies a hook response, so its absence shows that the
-    # rotation is really being rolled back.
+    # that the rotation failed, because the timeout comes from the hook request, which could be forged.
+    # Until the delete is decided, the Pod is deleted only when Metacontroller applies a hook response, so
+    # its absence shows that the rotation is really being rolled back.
     pod = reader.placeholder(placeholder.placeholder_name_for(write.claim))
     if pod is not None and not pod.deleting:
         return None

@@ -80,9 +80,8 @@ def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must respond to Metacontroller before it processes any further rotation.
 
     This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node.
-    The response makes Metacontroller delete the placeholder Pod, which frees capacity for the evicted Pods.
     """
-    # Metacontroller deletes the placeholder Pod only after it receives the hook response, so the response
+    # If the hook server fails to delete the placeholder Pod, Metacontroller does it after the response, which
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
     # preempt the placeholder Pod of any rotation, and Karpenter would provision an extra node.
     return _is_ready_to_delete(turn, turn.lane) and any(
