@@ -72,14 +72,20 @@ class KarpenterDrift:
         if self._pools and pool.name not in self._pools:
             self._pools[pool.name] = _DriftingPool(self, pool, [], lives)
 
-    def record_end(self, node: SimulatedNode) -> None:
-        """Record that the node expires now, or that a rotation that will delete it starts now."""
-        pool = self._pools.get(node.claim.pool)
+    def record_end(self, node: SimulatedNode) -> datetime | None:
+        """Record that the node expires now, or that a rotation that will delete it starts now.
+
+        Return when the NodePool's limit allows the new node, or None if it never does.
+        """
+        pool, is_limited = self._pools.get(node.claim.pool), node.claim.pool in self.limits
         if pool is None or node.claim.deleting:
-            return
-        affected = self._pools.values() if node.claim.pool in self.limits else (pool,)
+            return self.events.now
+        affected = self._pools.values() if is_limited else (pool,)
         if any(each.waiting for each in affected):
-            pool.record_end(node)
+            created = pool.record_end(node)
+            if is_limited:
+                return created if created < NEVER else None
+        return self.events.now
 
 
 class _DriftingPool:
@@ -254,14 +260,15 @@ class _DriftingPool:
         node.drift = DriftReplacement(now, deleted, end if end < NEVER else None, has_capacity)
         self._lives.replace_node(node, created if created < NEVER else None)
 
-    def record_end(self, node: SimulatedNode) -> None:
-        """Let the drain of a node that expires or is rotated use up the budget."""
+    def record_end(self, node: SimulatedNode) -> datetime:
+        """Let the drain of an expiry or rotation use up the budget. Return when the new node is created."""
         now, name = self._events.now, node.claim.name
         self.waiting.pop(node, None)
         deleted = max(node.deleted_at or now, now)
         if name in self._initialized:
             self._events.schedule_at(deleted, partial(self._disrupted.add, name))
-        self._drain(node, deleted)
+        _, created = self._drain(node, deleted)
+        return created
 
     def _drain(self, node: SimulatedNode, start: datetime) -> tuple[datetime, datetime]:
         """Simulate a drain. Return when it ends and when the new node is created, which may be NEVER."""

@@ -157,16 +157,17 @@ class Evictions:
         limit, departures = _forced_end(claim, start), []
         for each in tenants:
             forced = NEVER if limit == NEVER else max(add_clamped(limit, -each.pod.grace), start)
-            departures.append(left := min(self._evictable_at(each, start), forced))
-            # The snapshot's PDBs already reflect the evictions of the past.
-            if each.pdb is not None and self._now <= left < NEVER:
+            # A Pod that is still on its node has yet to leave, even if the drain began in the past.
+            departures.append(left := max(min(self._evictable_at(each, start), forced), self._now))
+            if each.pdb is not None and left < NEVER:
                 back = add_clamped(max(left, capacity_at), min(POD_START, usual))
                 insort(self._gaps[each.pdb.namespace, each.pdb.name], (back, left))
         return departures
 
     def _evictable_at(self, tenant: Tenant, start: datetime) -> datetime:
         free = max(tenant.until, start) if tenant.blocker and tenant.blocks_drain else start
-        return free if tenant.pdb is None else self.opens_at(tenant.pdb, free)
+        opens = free if tenant.pdb is None else self.opens_at(tenant.pdb, max(free, self._now))
+        return opens if opens > self._now else free
 
 
 def _forced_end(claim: Claim, start: datetime) -> datetime:

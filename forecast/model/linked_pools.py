@@ -1,4 +1,4 @@
-"""Find the NodePools whose rotations can delay those of a given NodePool, because they share a workload."""
+"""Find the NodePools that can delay a given NodePool, because they share a workload or pause its drift."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime
 
 from forecast.model.fleet import Fleet
+from forecast.model.node_limit import pausing_pools
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.nodepool import Pool
@@ -18,7 +19,7 @@ from hooks.rotation.state.workloads import is_disrupted, workloads_of, workloads
 
 
 def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
-    """Return the name of ``pool``, and of each rotated NodePool that shares a workload with it.
+    """Return the name of ``pool``, and of each NodePool that rotates its workloads or pauses its drift.
 
     The result includes indirect links, because a third NodePool can delay the second one.
     """
@@ -28,9 +29,15 @@ def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
         if other.name != pool.name and resolve_governance(fleet.policies, other.labels).policy
     }
     linked, unvisited = {pool.name}, [pool]
-    while unvisited and others:
+    while unvisited:
         current = unvisited.pop()
-        nodes = {claim.node_name for claim in fleet.observation(current, now).claims}
+        claims = fleet.observation(current, now).claims
+        pausing = pausing_pools(fleet, current, claims)
+        linked.update(pausing)
+        unvisited += [others.pop(name) for name in pausing if name in others]
+        if not others:
+            continue
+        nodes = {claim.node_name for claim in claims}
         workloads = reserved_by(current).union(*(workloads_on(fleet, node) for node in nodes))
         pods = (pod for node in nodes for pod in fleet.pods_on(node))
         elsewhere = {pod.node_name for pod in _related_pods(fleet, pods)} - nodes - {""}

@@ -89,9 +89,9 @@ class NodeLives:
             return
         model.events.count_towards_limit()
         node.missed, node.cause, now = True, self._why_late(node), model.now
-        model.karpenter.record_end(node)
+        created = model.karpenter.record_end(node)
         model.hazards.record_expiry(node, now, now + model.attempts.surge_time)
-        self.replace_node(node, now)
+        self.replace_node(node, created)
 
     def replace_node(self, node: SimulatedNode, created: datetime | None) -> None:
         """Remove a node that Karpenter has begun to replace, and add its new node if one is ``created``."""

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from forecast.model.fleet import Fleet
 from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 
@@ -21,6 +22,13 @@ from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 def has_tight_limit(pool: Pool) -> bool:
     """Return whether the NodePool is static, and its limit does not let it replace all nodes at once."""
     return pool.static and "nodes" in pool.limits and pool.limits["nodes"] < 2 * pool.replicas
+
+
+def pausing_pools(fleet: Fleet, pool: Pool, claims: Iterable[Claim]) -> list[str]:
+    """Return the NodePools that can pause the drift of ``pool``. Every forecast of it must include them."""
+    if pool.static or not any(c.drifted and not c.deleting for c in claims) or pool.drift_is_held:
+        return []
+    return [each.name for each in fleet.pools() if has_tight_limit(each) and not each.deleting]
 
 
 def fits_dynamic_pool(fleet: Fleet, pod: Pod) -> bool:

@@ -15,6 +15,7 @@ from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.linked_pools import reserved_by
+from forecast.model.node_limit import pausing_pools
 from forecast.model.nodes import existing_nodes_of
 from forecast.model.policy_changes import (
     SHORT_OF_TIME,
@@ -94,11 +95,14 @@ def find_remedies(
 
 
 def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolState]]:
-    """Split the NodePools into groups that share no workload, and can therefore be simulated separately."""
+    """Split the NodePools into groups that do not delay each other, and can be simulated separately."""
     groups: list[tuple[set[str], set[int]]] = []
     for index, state in enumerate(states):
         workloads, members = set[str]().union(*(n.load.workloads for n in state.lives)), {index}
-        workloads |= reserved_by(state.obs.pool)
+        pool = state.obs.pool
+        pausing = pausing_pools(state.fleet, pool, state.obs.claims)
+        # A NodePool that pauses drift links the groups as a shared workload does.
+        workloads |= reserved_by(pool) | {f"NodePool {name}" for name in (pool.name, *pausing)}
         for group in [group for group in groups if not workloads.isdisjoint(group[0])]:
             groups.remove(group)
             workloads |= group[0]

@@ -130,7 +130,7 @@ def outcomes_of(
     governance = resolve_governance(fleet.policies, pool.labels)
     ends, ungoverned = _Ends(fleet, governance.policy or DEFAULT_POLICY, now, assumed), None
     if governance.policy is None:
-        lives = build_alone(replace(fleet, node_pools={pool.name: pool}), now, assumed).lives
+        lives = build_alone(fleet, now, assumed, only=pool.name).lives
         code = NOT_GOVERNED[governance.kind] if governance.names else causes.KARPENTER_ALONE
         ungoverned = Cause(code)
     staying = {life.claim.name: life for life in lives if not life.claim.deleting}

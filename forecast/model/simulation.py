@@ -24,7 +24,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.pool_model import World
 from forecast.model.pool_simulator import PoolSimulator
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
-from forecast.model.unrotated import UnrotatedLives
+from forecast.model.unrotated import UnrotatedLives, add_pausing_pools
 from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
@@ -75,11 +75,12 @@ def simulate(
             # The NodePool's RotationPolicy is invalid or several policies conflict, so there are no
             # rotations to simulate.
             cause = _why_not_rotated(state.governance)
-            lives = UnrotatedLives(state.obs.pool, world.karpenter, cause, adds_successors=False)
+            lives = UnrotatedLives(state.obs.pool, world.karpenter, cause, generations=0)
             nodes = lives.begin(nodes)
         else:
             nodes = PoolSimulator(state.obs, policy, state.evidence, assumed, world).begin(nodes)
         nodes_by_pool[state.obs.pool.name] = nodes
+    add_pausing_pools(world.karpenter, [(s.obs.pool, s.obs.claims) for s in initial_states])
     events.run(until, progress)
     return nodes_by_pool
 

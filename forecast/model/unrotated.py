@@ -7,25 +7,54 @@ and the new node expires in its turn.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import sys
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from functools import partial
+from typing import Final
 
+from forecast.model import causes
 from forecast.model.attempts import TICK
 from forecast.model.drift import KarpenterDrift
-from forecast.model.nodes import successor_of
+from forecast.model.fleet import Fleet
+from forecast.model.node_limit import pausing_pools
+from forecast.model.nodes import is_disrupted, successor_of
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.policy.schedule import deadline
+
+_UNREPORTED_GENERATIONS: Final = 100
+"""How often a node is replaced, at most, in a NodePool that is simulated only because it pauses drift."""
+
+
+def unrotated_nodes(fleet: Fleet, pool: str) -> list[SimulatedNode]:
+    """Return a simulated node for each NodeClaim of the NodePool that is not being removed."""
+    claims = (claim for claim in fleet.claims_of(pool) if not is_disrupted(fleet, claim))
+    return [SimulatedNode(c, c.name, deadline(c), node_name=c.node_name) for c in claims]
+
+
+def add_pausing_pools(
+    karpenter: KarpenterDrift, simulated: Sequence[tuple[Pool, Iterable[Claim]]]
+) -> None:
+    """Add the missing NodePools that can pause the drift of the ``simulated`` ones, without rotations."""
+    fleet, cause = karpenter.fleet, Cause(causes.KARPENTER_ALONE)
+    needed = {name for pool, claims in simulated for name in pausing_pools(fleet, pool, claims)}
+    for name in sorted(needed - {pool.name for pool, _ in simulated}):
+        lives = UnrotatedLives(
+            fleet.node_pools[name], karpenter, cause, generations=_UNREPORTED_GENERATIONS
+        )
+        lives.begin(unrotated_nodes(fleet, name))
 
 
 class UnrotatedLives:
     """The nodes of one NodePool without a valid RotationPolicy. Those that expire get ``cause``."""
 
     def __init__(
-        self, pool: Pool, karpenter: KarpenterDrift, cause: Cause, *, adds_successors: bool = True
+        self, pool: Pool, karpenter: KarpenterDrift, cause: Cause, *, generations: int = sys.maxsize
     ) -> None:
         self._pool, self._karpenter, self._events = pool, karpenter, karpenter.events
-        self._cause, self._adds_successors = cause, adds_successors
+        self._cause, self._generations = cause, generations
         self._nodes: list[SimulatedNode] = []
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
@@ -42,7 +71,7 @@ class UnrotatedLives:
 
     def replace_node(self, node: SimulatedNode, created: datetime | None) -> None:
         """Add the new node that Karpenter provisions in place of ``node``, if one is ``created``."""
-        if created is not None and self._adds_successors:
+        if created is not None and node.generation < self._generations:
             self._schedule_expiry(successor_of(node, self._pool, created), created + TICK)
 
     def _schedule_expiry(self, node: SimulatedNode, earliest: datetime) -> None:
@@ -54,5 +83,4 @@ class UnrotatedLives:
             node.missed, node.cause = True, self._cause
             if node.generation:
                 self._nodes.append(node)
-            self._karpenter.record_end(node)
-            self.replace_node(node, self._events.now)
+            self.replace_node(node, self._karpenter.record_end(node))

@@ -58,7 +58,7 @@ def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, P
 
 def forecast_alone(fleet: Fleet, pool: str, now: datetime, assumed: Assumptions) -> PoolForecast:
     """Return what Karpenter does in a NodePool that has no valid policy."""
-    plan = build_alone(replace(fleet, node_pools={pool: fleet.node_pools[pool]}), now, assumed)
+    plan = build_alone(fleet, now, assumed, only=pool)
     return PoolForecast(now, list(plan.lives), plan.assumed.span)
 
 

@@ -147,10 +147,10 @@ def _drift_outlooks(
     """Return what Karpenter does with the Drifted nodes of each NodePool, unless a rotation comes first."""
     outlooks = []
     for pool in shown:
-        obs, own = fleet.observation(pool, now), replace(fleet, node_pools={pool.name: pool})
+        obs = fleet.observation(pool, now)
         outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), ())
         if outlook.drifted and not outlook.is_held:
-            lives = build_alone(own, now, assumed).lives
+            lives = build_alone(fleet, now, assumed, only=pool.name).lives
             outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), lives)
         outlooks.append(outlook)
     return outlooks

@@ -68,6 +68,15 @@ def test_nodes_with_several_pods_that_drift_together_keep_the_forecast_pace(node
     assert all(abs(a.at - b.at) <= DRAIN for a, b in zip(told, real, strict=True))
 
 
+@pytest.mark.slow
+def test_a_new_node_at_the_limit_starts_to_age_only_when_an_old_node_is_gone() -> None:
+    static = PoolDraw(slow_shape(4, None, "5m", static=True), 1, ["pod"], 4, [{"nodes": "0"}], 0)
+    dynamic = PoolDraw(slow_shape(5, "5m"), None, (), 5, [{"nodes": "1"}], None)
+    with Uninstalled("w", seed=1) as stage:
+        build_fleet(stage, [static, dynamic])
+        assert_agreement(compare(stage, 12 * MINUTE), print)
+
+
 PAUSE = {"nodes": "0", "schedule": ("{0.minute} * * * *", 0), "duration": "1m"}
 SITUATIONS: dict[str, tuple[Object, set[str]]] = {
     "paused": (PAUSE, {"rotation", "drift"}),
