@@ -120,7 +120,7 @@ HAPPY = (
     "a pass begins", "the pass writes: PatchClaim", "the pass writes: ProtectNode",
     "noderotation-surge-old runs", "a pass begins", "the NodePool is updated",
     "a pass begins", "the pass writes: PatchClaim", "the pass writes: DeleteRotatedClaim",
-    "attachments are applied", "old is gone", "a pass begins",
+    "the pass writes: DeletePlaceholder", "attachments are applied", "old is gone", "a pass begins",
     "the pass writes: UnprotectNode", "the pass writes: EmitEvent", "the NodePool is updated",
 )  # fmt: skip
 
