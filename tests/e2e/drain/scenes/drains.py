@@ -11,7 +11,7 @@ from tests.e2e.drain.scene import ADMITTED, DENIED, Scene, node_of, uid
 from tests.e2e.drain.told import Told
 
 SUCCESS = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]
-CONFLICT = 409
+PATCHED, CONFLICT, STALE = 200, 409, 422
 EVICTORS = 8
 
 
@@ -62,11 +62,12 @@ def a_dry_run(scene: Scene) -> None:
     assert scene.evict(pod, {"preconditions": {"uid": "another"}}).status == CONFLICT
     assert _patches(scene) == []
 
-    # So does one that is none, or this would show nothing.
+    # A real eviction does write, which shows that the assertion above can fail.
     assert scene.evict(pod).status == DENIED
-    assert len(_patches(scene)) == 1
     # One Event of each: the other evictions left none.
     one_graceful_rollout(scene.cleared(), uid(pod))
+    # A patch is refused and repeated if the Deployment's controller has just written the status.
+    assert [one.status for one in _patches(scene) if one.status != STALE] == [PATCHED]
 
 
 def _patches(scene: Scene) -> list[Call]:
