@@ -220,6 +220,7 @@ def test_a_request_that_was_withdrawn_is_made_anew(
             scene.touch()
             assert scene.cleared().marks().keys() == {"withdrawn-at"}
             scene.change({"spec": {"paused": False}})
+            scene.await_status()
             scene.drain(node_of(pod))
             told = scene.cleared(times=2)
     assert (told.gaps(), len(told.restarts())) == ([], 1)

@@ -81,7 +81,23 @@ class Scene:
         """
         annotations = {names.DRAIN_ROLLOUT_TIMEOUT: timeout} if timeout else {}
         self.deploy(app or self.name, pace(again=again, dies=dies), annotations, **spec)
-        return self.only_pod(app)
+        pod = self.only_pod(app)
+        self.wait_for("its endpoint is ready", lambda told: told.readiness() != [], app)
+        self.await_status(app, readyReplicas=1)
+        return pod
+
+    def await_status(self, app: str = "", **counts: int) -> None:
+        """Wait until a Deployment's status describes its current generation and has these counts.
+
+        The webhook allows an eviction if both of its patches conflict with a write of the status.
+        """
+
+        def is_current() -> bool:
+            found = self.api.get("Deployment", app or self.name, self.namespace)
+            wanted = {"observedGeneration": found["metadata"]["generation"], **counts}
+            return all(found.get("status", {}).get(key, 0) == n for key, n in wanted.items())
+
+        wait_until(f"{app or self.name} has a current status with {counts}", is_current, LONGEST)
 
     def deploy(
         self,

@@ -106,6 +106,7 @@ def a_second_drain_hits_the_successor(scene: Scene) -> None:
     assert "minReadySeconds" in scene.evict(pod).message
     one_graceful_rollout(scene.cleared(), uid(pod))
 
+    scene.await_status(terminatingReplicas=0)
     scene.drain(node_of(successor))
     told = scene.cleared(times=2)
     assert told.gaps() == []
