@@ -176,6 +176,12 @@ class Scene:
         name = pod["metadata"]["name"]
         self.api.patch("Pod", name, {"status": status}, self.namespace, "status")
 
+    def start_successor(self, old: Object) -> None:
+        """Make KWOK start the successor of a singleton that was created with ``again=NEVER``."""
+        (new,) = (one for one in self.pods() if uid(one) != uid(old))
+        change = {"metadata": {"annotations": pace(again=QUICK)}}
+        self.api.patch("Pod", new["metadata"]["name"], change, self.namespace)
+
     def told(self, app: str = "") -> Told:
         """What the history has told of a Deployment so far."""
         return Told.of(self.history.changes, self.namespace, app or self.name)

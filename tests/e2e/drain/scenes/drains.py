@@ -7,7 +7,7 @@ from threading import Barrier
 
 from hooks import names
 from tests.e2e.audit import Call, asked
-from tests.e2e.drain.scene import ADMITTED, DENIED, Scene, node_of, uid
+from tests.e2e.drain.scene import ADMITTED, DENIED, NEVER, Scene, node_of, uid
 from tests.e2e.drain.told import Told
 
 SUCCESS = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]
@@ -124,13 +124,14 @@ def _has_two_ready(told: Told) -> bool:
 def a_rollout_of_somebody_else(scene: Scene) -> None:
     """It is waited for, not started anew."""
     scene.nodes(2)
-    pod = scene.singleton(again="5s")
+    pod = scene.singleton(again=NEVER)
     deployment = f"deployment/{scene.name}"
     scene.api.kubectl("rollout", "restart", deployment, f"--namespace={scene.namespace}")
     scene.restarted()
-    scene.wait_for("a successor is made", lambda _: len(scene.pods()) == 2)
-    statuses = {one.status for one in scene.insist(pod)}
-    assert DENIED in statuses
+    scene.await_status(replicas=2, updatedReplicas=1)
+    assert scene.evict(pod).status == DENIED
+    scene.start_successor(pod)
+    scene.insist(pod)
     told = scene.cleared()
     assert told.gaps() == []
     assert (told.templates(), len(told.restarts())) == (1, 1)
