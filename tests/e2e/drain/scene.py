@@ -200,12 +200,21 @@ class Scene:
         return self.wait_for("it is restarted", lambda told: told.restarts() != [], app)
 
     def cleared(self, times: int = 1, app: str = "") -> Told:
-        """Wait until tracking has ended, so many times since the beginning."""
+        """Wait until tracking has ended, so many times since the beginning, and its Events have arrived."""
 
         def is_so(told: Told) -> bool:
             return told.tracked().count(None) == times
 
-        return self.wait_for("tracking has ended", is_so, app)
+        self.wait_for("tracking has ended", is_so, app)
+        # The last Event is created before tracking ends, but another watch delivers it.
+        about = f"involvedObject.kind=Deployment,involvedObject.name={app or self.name}"
+        selector = f"{about},metadata.namespace={self.namespace}"
+        created = set(map(uid, self.api.find("Event", fieldSelector=selector)))
+        return self.wait_for(
+            "its Events have arrived",
+            lambda told: created <= {uid(one.object) for one in told.kind("Event")},
+            app,
+        )
 
     def at_once(self, app: str, holds: Callable[[Object], bool]) -> Change:
         """Wait for a change of the Deployment, and return in the same moment."""
