@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -17,6 +18,7 @@ import requests
 
 from simulator.verdict.history import Change, Object, write
 from tests.e2e.api import GROUPS, Api, Watch
+from tests.support.waiting import wait_until
 
 WATCHED = 3600
 """Seconds for one watch. Events have no bookmarks: where nobody says anything for minutes, a second
@@ -106,6 +108,22 @@ class Recorder:
                 if holds(change):
                     return change
             looked_at += len(fresh)
+
+    def catch_up(self, seconds: float) -> None:
+        """Wait until the history includes the current state of every kind."""
+        for kind in self._known:
+            has_arrived = partial(self._includes, kind, *self._api.snapshot(kind))
+            wait_until(f"the history of each {kind} is current", has_arrived, seconds)
+
+    def _includes(self, kind: str, items: list[Object], version: str) -> bool:
+        """Return whether the writes and deletions that led to a list at ``version`` have arrived."""
+        changes = [one for one in self.changes if one.kind == kind]
+        seen = max((one.revision for one in changes), default=0)
+        last = {one.object["metadata"]["uid"]: one.type for one in changes}
+        present = {uid for uid, what in last.items() if what != "DELETED"}
+        listed = {one["metadata"]["uid"]: int(_version(one)) for one in items}
+        is_same = present == set(listed) and seen >= max(listed.values(), default=0)
+        return is_same or seen >= int(version)
 
     def expect_a_gap(self) -> None:
         """The API server will be started anew: its watches don't go back to before that.
