@@ -198,6 +198,8 @@ def test_both_servers_may_die_in_the_middle(
     with installation.hooks() as hooks:
         scene.touch()
         scene.restarted()
+        # The hook server creates the Event after its patch, and no later sync repeats it.
+        scene.wait_for("its Event is there", lambda told: told.reports() != [])
         hooks.kill()
     with installation.hooks():
         scene.touch()
