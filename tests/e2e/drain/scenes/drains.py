@@ -80,6 +80,8 @@ def many_evictors_at_once(scene: Scene) -> None:
     """They start one rollout, and so do two drains at the same time after them."""
     scene.nodes(2)
     pod = scene.singleton(again="6s")
+    # Otherwise the successor could start on the node that is drained below.
+    scene.api.patch("Node", node_of(pod), {"spec": {"unschedulable": True}})
     together = Barrier(EVICTORS)
 
     def evict(_: int) -> int:
