@@ -120,7 +120,7 @@ class Scene:
 
         def is_so() -> bool:
             found[:] = self.pods(app)
-            return len(found) == 1 and is_ready(found[0])
+            return len(found) == 1 and is_ready(found[0]) and not is_leaving(found[0])
 
         wait_until(f"{app or self.name} has one Pod, Ready", is_so, seconds, every=0.5)
         return found[0]
