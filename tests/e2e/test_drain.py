@@ -112,6 +112,11 @@ def stages(plane: ControlPlane, drained: Recorder, say: Say) -> Iterator[Stages]
     yield Stages(plane, drained, say)
     for name in (PROTECTED, OPEN):
         api.delete("Namespace", name)
+    # The next module runs `kubectl annotate --all`, which fails if one of these is deleted meanwhile.
+    for kind in ("Deployment", "ReplicaSet"):
+        for metadata in (one["metadata"] for one in api.find(kind)):
+            if metadata["namespace"] in {PROTECTED, OPEN}:
+                api.delete(kind, metadata["name"], metadata["namespace"])
     for node in api.find("Node", labelSelector="scene"):
         api.delete("Node", node["metadata"]["name"])
     for play in SCENES:
