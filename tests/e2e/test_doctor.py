@@ -244,7 +244,10 @@ def test_admission_policies_are_quoted_and_the_installed_settings_are_used(
     )
     set_env = ("set", "env", f"--namespace={NAMESPACE}", f"deployment/{SERVICE_ACCOUNT}")
     with present(plane, *policies):
-        results = doctor.until("failed", "node-patch", "nodeclaim-delete", "placeholder")
+        denied = ("node-patch", "nodeclaim-delete", "placeholder")
+        doctor.until("failed", *denied)
+        # The policies may have taken effect between two patches of that run, which changes the message.
+        results = doctor.until("failed", *denied)
         plane.api.kubectl(*set_env, "NODEROTATION_PLACEHOLDER_LABELS=team=platform")
         try:
             status, with_label = doctor.run()
