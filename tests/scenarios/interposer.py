@@ -23,6 +23,8 @@ from typing_extensions import override
 POLL = 0.02
 """Seconds until the end of it is noticed."""
 NOT_FORWARDED = frozenset({"connection", "content-length", "host", "transfer-encoding"})
+CONFLICTS = frozenset({HTTPStatus.CONFLICT, HTTPStatus.UNPROCESSABLE_ENTITY})
+"""How the API server refuses a delete or a JSON Patch of an object that has just changed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +52,7 @@ class Rule:
 
     ``path`` is a regular expression for the whole path without its query, ``body`` a text that the
     body contains. ``after`` is called once the API server has answered with success. A call that is
-    ``withheld`` never gets there.
+    ``withheld`` never gets there. A call that conflicts does not use up a rule that has ``after``.
     """
 
     method: str
@@ -221,6 +223,9 @@ class _Forwarder(BaseHTTPRequestHandler):
         answer = self._ask(self.server.target_of(sent), body)
         if rule is not None and rule.after is not None and answer.status < HTTPStatus.BAD_REQUEST:
             rule.after(sent)
+        if rule is not None and rule.after is not None and answer.status in CONFLICTS:
+            with self.server.lock:
+                rule.hits.remove(sent)
         if rule is not None and rule.lose_the_answer:
             self.close_connection = True
             return
