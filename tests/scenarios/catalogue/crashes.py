@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeAlias
@@ -17,7 +18,7 @@ from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.interposer import Action, Rule, Sent
 from tests.scenarios.manifests import Shape
 from tests.scenarios.registry import Beside, scenario
-from tests.scenarios.stage import Stage
+from tests.scenarios.stage import LONGEST, Stage
 
 Spot: TypeAlias = Callable[[RotationDriver, str, Action], Rule]
 """The rule that kills at one spot in the rotation of a claim."""
@@ -70,9 +71,9 @@ def killed_while_rolling_back(stage: Stage) -> None:
     (claim,) = driver.originals
     driver.world.register_after("60m")
     driver.govern(surge={"readyTimeout": "20s", "retryBackoff": "1h"})
-    driver.ask()
-    _kill_at(stage, lambda kill: driver.deletion(after=kill))
-    _kill_at(stage, lambda kill: driver.patch('"failed"', claim, after=kill))
+    _kill_at(stage, lambda kill: driver.deletion(after=kill), driver.ask)
+    _kill_at(stage, lambda kill: driver.patch('"failed"', claim, after=kill), stage.hooks.start)
+    stage.hooks.start()
     driver.failed(claim)
     driver.world.register_after("0s")
     driver.amend(surge={"readyTimeout": "5m", "retryBackoff": "1s"})
@@ -156,8 +157,8 @@ def _killed_at(stage: Stage, spots: Sequence[Spot]) -> None:
     driver = begin(stage, Shape(stateful=1, stateless=len(spots) - 1))
     driver.govern()
     for claim, spot in zip(driver.originals, spots, strict=True):
-        driver.ask_for(claim)
-        _kill_at(stage, partial(spot, driver, claim))
+        _kill_at(stage, partial(spot, driver, claim), partial(driver.ask_for, claim))
+        stage.hooks.start()
         old = stage.api.find_one("NodeClaim", claim)
         if old and old["metadata"].get("deletionTimestamp") and not driver.no_placeholder():
             # The placeholder must leave within 5 s of the delete. Metacontroller retries after 2.6 s and
@@ -170,15 +171,19 @@ def _killed_at(stage: Stage, spots: Sequence[Spot]) -> None:
     assert driver.reports() == [("RotationCompleted", one) for one in driver.originals]
 
 
-def _kill_at(stage: Stage, rule: Callable[[Action], Rule]) -> None:
-    """Let the rule kill the hook server, and start it again after a while."""
+def _kill_at(stage: Stage, rule: Callable[[Action], Rule], trigger: Callable[[], None]) -> None:
+    """Let the rule kill the hook server at a write that follows ``trigger``, and leave the server down."""
     dead: list[str] = []
+    triggered = threading.Event()
 
     def kill(sent: Sent) -> None:
+        # A server can write before its start has returned, but cannot be killed until then.
+        triggered.wait(LONGEST)
         stage.hooks.kill()
         dead.append(sent.name)
 
     with stage.intercept(rule(kill)):
+        trigger()
+        triggered.set()
         stage.wait_until("the hook server is dead", lambda: bool(dead))
     stage.pause(DOWN)
-    stage.hooks.start()
