@@ -14,7 +14,15 @@ from simulator.verdict.case import Case, Check, OperatorMark
 from simulator.verdict.checks import ALWAYS, AT_THE_END, IN_THEIR_TIME, violations
 from simulator.verdict.history import Change
 from simulator.verdict.lifecycle import all_replaced, one_new_node_each
-from simulator.verdict.queries import STATE, anchors, annotation, label, verified_claims
+from simulator.verdict.queries import (
+    POOL_LABEL,
+    STATE,
+    SURGE_FOR,
+    anchors,
+    annotation,
+    label,
+    verified_claims,
+)
 from simulator.verdict.rotations import Rotation, rotations
 from tests.scenarios.interposer import Rule
 from tests.scenarios.manifests import Shape
@@ -69,6 +77,7 @@ class RotationDriver(Steps):
         self.freeze()
         host: str = self.placeholder("Running").object["spec"]["nodeName"]
         self.marked(host)
+        self.catch_up()
         return host
 
     def renew(self, *claims: str) -> None:
@@ -162,9 +171,36 @@ class RotationDriver(Steps):
         return idle and self.no_placeholder() and not self.world.has_marked_node()
 
     def catch_up(self) -> None:
-        """Wait until the history has all that is there now."""
-        now = self.latest()
-        self._seen("the present", lambda c: self.is_pool(c) and c.revision >= now)
+        """Wait until the history shows the NodePool and its NodeClaims, Nodes and placeholders as they are.
+
+        Each kind has its own watch, and one watch can be behind the others.
+        """
+        api, of_pool = self.stage.api, f"{POOL_LABEL}={self.pool}"
+        selectors = {"NodeClaim": of_pool, "Node": of_pool, "Pod": SURGE_FOR}
+
+        def is_current() -> bool:
+            pool = api.find_one("NodePool", self.pool)
+            live = [] if pool is None else [("NodePool", pool)]
+            for kind, selector in selectors.items():
+                live += [(kind, one) for one in api.find(kind, labelSelector=selector)]
+            last = {(one.kind, one.object["metadata"]["uid"]): one for one in self.changes}
+            recorded = [(one.kind, one.object) for one in last.values() if one.type != "DELETED"]
+            return self._versions(recorded) == self._versions(live)
+
+        self.stage.wait_until(f"the history of {self.pool} is up to date", is_current)
+
+    def _versions(self, objects: Sequence[tuple[str, Object]]) -> set[str]:
+        """Return the resource versions of the objects that ``catch_up`` waits for."""
+
+        def is_ours(kind: str, thing: Object) -> bool:
+            name: str = thing["metadata"]["name"]
+            if kind in {"NodeClaim", "Node"}:
+                return label(thing, POOL_LABEL) == self.pool
+            if kind == "Pod":
+                return name.startswith(self._surge_prefix) and label(thing, SURGE_FOR) is not None
+            return (kind, name) == ("NodePool", self.pool)
+
+        return {one["metadata"]["resourceVersion"] for kind, one in objects if is_ours(kind, one)}
 
     # --- What the history says ---
 
