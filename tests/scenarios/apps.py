@@ -68,6 +68,8 @@ def _settled(stage: Stage, name: str, shape: Shape) -> RotationDriver:
     world = Apps(stage, name, shape)
     world.await_settled()
     stage.pause(1)  # due-before counts in whole seconds
+    # A delayed taint manager may have deleted a Pod that was Ready.
+    world.await_settled()
     return RotationDriver(stage, world)
 
 

@@ -288,6 +288,8 @@ def begin(stage: Stage, shape: Shape | None = None, suffix: str = "") -> Rotatio
     """A driver for a settled world of the stage's own."""
     world = World(stage, f"{stage.name}{suffix}", shape)
     world.create()
+    if stage.crowded:
+        world.await_daemons()
     return RotationDriver(stage, world)
 
 

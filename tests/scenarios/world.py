@@ -10,7 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from simulator.verdict.queries import POOL_LABEL, SURGE_FOR, is_leaving, is_ready, node_of
+from simulator.verdict.queries import (
+    POOL_LABEL,
+    SURGE_FOR,
+    has_condition,
+    is_leaving,
+    is_ready,
+    node_of,
+)
 from tests.scenarios.manifests import (
     NAMESPACE,
     WORKLOADS,
@@ -80,6 +87,23 @@ class World:
         self.place.wait_until(
             f"the NodeClaims of {self.name} name their Nodes", self._is_registered
         )
+
+    def await_daemons(self) -> None:
+        """Wait until the DaemonSet runs on each node, and no workload Pod is about to be deleted.
+
+        A delayed taint manager deletes Ready Pods for a startup taint that is already gone. The DaemonSet
+        controller shares its cache of Nodes, and creates a Pod only once that cache has lost the taint.
+        """
+
+        def is_stable() -> bool:
+            daemons = self.api.find("Pod", labelSelector=f"pool={self.name},kind=daemon")
+            return (
+                sum(map(is_ready, daemons)) >= self.size
+                and not any(has_condition(pod, "DisruptionTarget") for pod in self.pods())
+                and self.is_settled()
+            )
+
+        self.place.wait_until(f"the DaemonSet of {self.name} is Ready", is_stable)
 
     def _is_registered(self) -> bool:
         claims = self.api.find("NodeClaim", labelSelector=f"{POOL_LABEL}={self.name}")
