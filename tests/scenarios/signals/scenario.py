@@ -18,6 +18,8 @@ from tests.scenarios.signals import normalized
 from tests.scenarios.stage import ListeningStage, Object
 
 NEVER = "60m"
+SOON = "4s"
+"""A registration delay that lets even a late sync see the placeholder unschedulable, and log that."""
 SETTLES = 3.0
 """Seconds until the status has followed, and a level is steady."""
 BRIEF = "-brief"
@@ -139,7 +141,7 @@ class Signals:
         self._hold("Node", node)
         failed = driver.state("failed", claim)
         self._comes("it has failed", {"retry_count": 1.0, "reason": "BackingOff"})
-        driver.world.register_after("0s")
+        driver.world.register_after(SOON)
         driver.state("pending", claim, after=failed.revision)
         # With the short timeout, a busy Karpenter would cause further Warnings about the placeholder.
         driver.amend(surge={"readyTimeout": "5m", "retryBackoff": "5m"})
