@@ -56,11 +56,17 @@ class Trial:
             ),
         )
 
+    def is_held(self) -> bool:
+        """Return whether the quota has a status, without which the API server ignores it."""
+        quota = self.world.api.get("ResourceQuota", "hold", SYSTEM)
+        return bool(quota.get("status", {}).get("hard"))
+
     def begin(self) -> str:
         """Start a rotation that waits for its successor; returns its NodeClaim."""
         self.world.await_settled()
         (old,) = self.world.claims()
         self.hold(held=True)
+        wait_until("the quota is in force", self.is_held, LONGEST)
         self.user.run("cat >policy.yaml", *blocks(START, "yaml", "Write a policy"))
         self.user.follow(START, "Write a policy")
         self.user.follow(START, "See a rotation now")
