@@ -290,6 +290,9 @@ def begin(stage: Stage, shape: Shape | None = None, suffix: str = "") -> Rotatio
     world.create()
     if stage.crowded:
         world.await_daemons()
+    claims = stage.api.find("NodeClaim", labelSelector=f"{POOL_LABEL}={world.name}")
+    if stamp(stage.now()) in {claim["metadata"]["creationTimestamp"] for claim in claims}:
+        stage.pause(1)  # due-before counts in whole seconds
     return RotationDriver(stage, world)
 
 
