@@ -152,7 +152,7 @@ def current_blockers(
     """Return what blocks the rotation of the named NodeClaims now, as ``status`` would report it."""
     found: dict[str, BlockedBy] = {}
     for pool in fleet.pools():
-        if any(claim.pool == pool.name and claim.name in claims for claim in fleet.claims.values()):
+        if any(claim.name in claims for claim in fleet.claims_of(pool.name)):
             obs = fleet.observation(pool, now)
             old = tuple(c for c in obs.claims if c.name in claims and not c.deleting)
             if blocker := _pool_blocker(fleet, obs):

@@ -178,9 +178,9 @@ class ImageQuestion:
         if self._is_past:
             waiting = "The node was not yet replaced at that time."
         elif self._is_requested(age):
-            waiting = "The rotation is requested. It may be waiting, running or blocked."
+            waiting = "The rotation is requested, but the drain has not started."
         else:
-            waiting = "Nobody has requested a rotation."
+            waiting = "The drain has not started, and there is no rotation request."
         return AgeCause.of_all(found or [AgeCause("NotReplaced", waiting)])
 
     def check(self, ages: Sequence[NodeAge]) -> ImageCheck:

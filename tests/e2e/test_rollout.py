@@ -42,6 +42,7 @@ def test_an_image_is_rolled_out_around_a_blocked_node(
                 )
             ran = stage.command("report", "--image", OLD, *(f"--pool={d.pool}" for d in drivers))
             say(ran.output)
+            assert (KEEP in ran.output) == (ran.status == 1), "the report names the blocker"
             return ran.status
 
         node = world.node_of(blocked)["metadata"]["name"]

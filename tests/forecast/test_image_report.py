@@ -179,3 +179,12 @@ def test_a_node_that_outlives_its_nodeclaim_is_found_in_the_cluster(tmp_path: Pa
 def test_the_advice_fits_the_nodepool(nodepool: Object, words: str) -> None:
     others = [each for each in healthy() if each["kind"] != "NodePool"]
     assert words in " ".join(run("report --image ami-old", nodepool, *others, OLD).stdout.split())
+
+
+@pytest.mark.parametrize("question", ["--image ami-old", "--max-age 8d"])
+def test_a_blocker_is_also_found_in_the_cluster(question: str, tmp_path: Path) -> None:
+    # The reader always loads the first NodeClaim, so the blocked one must come later.
+    blocked = [running("api-z", "9d", image="ami-old"), pod("db", "api-z"), budget("db")]
+    with serving([*healthy(), *blocked]) as server:
+        nodes = json.loads(run_on(server, tmp_path, f"report {question} -o json"))["nodes"]
+    assert [n["cause"] for n in nodes if n["nodeClaim"] == "api-z"] == ["DisruptionNotAllowed"]
