@@ -14,7 +14,8 @@ from forecast.model.fleet import Fleet
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.wording import all_named
 from hooks import names
-from hooks.rotation.checks.hazards import find_hazards
+from hooks.rotation.checks.hazards import Hazard, find_hazards
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod, pdb_selects_pod
@@ -22,6 +23,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance, specificity
+from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import format_clock
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
 
@@ -40,6 +42,7 @@ def without_blockers(
         editor.unprotect_nodes,
     )
     instructions = [text for step in steps for text in step()]
+    editor.resume_drains(fleet)
     return editor.fleet, instructions
 
 
@@ -131,6 +134,15 @@ class _Editor:
             self.fleet = replace(self.fleet, nodes={**self.fleet.nodes, **freed})
             yield f"Remove the annotation {names.DO_NOT_DISRUPT} from {all_named('Node', list(freed))}."
 
+    def resume_drains(self, before: Fleet) -> None:
+        """Let each drain that the steps have unblocked start anew, so that it does not count as overdue."""
+        resumed = {
+            claim.name: replace(claim, deleting_since=self._now)
+            for claim in self._claims
+            if claim.deleting and self._hazards(before, claim) != self._hazards(self.fleet, claim)
+        }
+        self.fleet = replace(self.fleet, claims={**self.fleet.claims, **resumed})
+
     def _pools(self) -> list[Pool]:
         waiting = {claim.pool for claim in self._claims if not claim.deleting}
         return [self.fleet.node_pools[name] for name in sorted(waiting)]
@@ -156,7 +168,14 @@ class _Editor:
 
     def _pods_with(self, reason: Reason) -> Iterator[Pod]:
         for claim in self._claims:
-            safety = (self._policy(claim.pool) or DEFAULT_POLICY).safety
-            hazards = find_hazards(self.fleet, safety, claim, self._now)
+            hazards = self._hazards(self.fleet, claim)
             keys = {hazard.pod for hazard in hazards if hazard.reason is reason}
             yield from (pod for pod in self.fleet.pods_on(claim.node_name) if pod.key in keys)
+
+    def _hazards(self, fleet: Fleet, claim: Claim) -> list[Hazard]:
+        safety = (self._policy(claim.pool) or DEFAULT_POLICY).safety
+        # Without a terminationGracePeriod, a protected Pod is not in danger, but it still blocks the drain.
+        grace = duration_or_none(claim.termination_grace_period) or ZERO
+        return find_hazards(
+            fleet, safety, replace(claim, termination_grace_period=grace), self._now
+        )

@@ -164,7 +164,9 @@ def confirmation(answer: Answer) -> str:
             return f"Nothing to rotate: {where if pools else 'the cluster'} has no {what}{how}."
         nodes = f"{counted(sum(not c.deleting for c in request.claims), what)}{how} in {where}"
         if deleting := sum(claim.deleting for claim in request.claims):
-            nodes += f" (and {deleting} already being deleted)"
+            nodes += (
+                f", not counting {counted(deleting, 'node')} that Karpenter is already draining"
+            )
         if not (how or selectors.drifted):
             return f"Earlier requests cover {nodes}."
     if answer.is_preview:

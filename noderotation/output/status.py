@@ -206,6 +206,8 @@ def _format_done(status: PoolStatusReport, now: datetime) -> str:
         remark = f" ({blocked} blocked)"
         if len(requested) >= status.left:
             at = last_end(unblocked(requested)) or at
+    elif status.missing:
+        remark = f" ({status.missing} will expire)"
     return local(at, UTC, "%a %H:%M" if at - now < timedelta(days=6) else "%b %d %H:%M") + remark
 
 

@@ -48,8 +48,8 @@ def test_a_pool(server: StandIn, run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE)
     assert (done.exit_code, done.stderr) == (0, "")
     assert _flat(done.stdout).startswith(
-        f"Requested the rotation of 2 nodes created before {BEFORE} in NodePool api (and 1 already"
-        " being deleted)."
+        f"Requested the rotation of 2 nodes created before {BEFORE} in NodePool api, not counting"
+        " 1 node that Karpenter is already draining."
     )
     assert "No RotationPolicy selects NodePool api, so noderotation rotates no node" in _flat(
         done.stdout

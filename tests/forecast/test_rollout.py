@@ -34,6 +34,9 @@ def imaged(
     return made
 
 
+DRAINING = imaged("a", deleted="-3h", grace=None)
+
+
 def previewed(flags: str, *objects: Object) -> Any:
     done = run(f"plan --for 1h --rotate-image old -o json {flags}", *objects)
     return json.loads(done.stdout)["request"]
@@ -269,6 +272,9 @@ def test_status_shows_a_complete_request() -> None:
             "PodDisruptionBudget shop/db",
         ),
         ([policy(), POOL, imaged("a"), pod("db", "a", KEPT)], "do-not-disrupt from Pod shop/db-a"),
+        ([policy(), POOL, imaged("a", grace=None), pod("db", "a", KEPT)], "from Pod shop/db-a"),
+        ([policy(), POOL, DRAINING, pod("db", "a"), budget("db")], "PodDisruptionBudget shop/db"),
+        ([policy(), POOL, DRAINING, pod("db", "a", KEPT)], "do-not-disrupt from Pod shop/db-a"),
         ([policy(), POOL, imaged("a", marks=KEPT)], "do-not-disrupt from Node a"),
         ([policy(), pool(disruption=NO_DRIFT, limits={"cpu": "0"}), imaged("a")], "spec.limits"),
         ([policy(), pool(disruption=NO_DRIFT, replicas=1), imaged("a")], "strategy: Recreate"),
@@ -279,6 +285,11 @@ def test_the_removal_of_a_blocker_is_simulated(blocked: list[Object], change: st
     deadline = previewed("--by 12h", *blocked)["deadline"]
     assert [change in text for text in deadline["changes"]] == [True]
     assert (deadline["late"], deadline["lateWithChanges"]) == (["a"], [])
+
+
+def test_no_change_saves_a_drain_that_no_pod_blocks() -> None:
+    deadline = previewed("--by 12h", policy(), POOL, DRAINING, imaged("b", marks=KEPT))["deadline"]
+    assert deadline["lateWithChanges"] == ["a"]
 
 
 def test_only_the_changes_that_save_a_node_are_advised() -> None:
@@ -347,4 +358,12 @@ def test_status_says_each_thing_once_on_one_screen() -> None:
         1,
         False,
         True,
+    )
+
+
+def test_the_end_in_status_says_how_many_due_nodes_it_leaves_out() -> None:
+    nodes = [imaged("a"), imaged("kept", marks=KEPT)]
+    assert (
+        "Mon 02:15 (1 will expire)"
+        in run("status", policy(rotateDrifted=True), POOL, *nodes).stdout
     )

@@ -90,7 +90,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     if pool is not None or not report.has_policy:
         yield (
             "No RotationPolicy applies. Run `noderotation suggest` to get one. To see only its cost and"
-            " benefit, add `--output cost`."
+            " benefit, run `noderotation suggest --output cost`."
         )
 
 
