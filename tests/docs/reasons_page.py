@@ -1,19 +1,18 @@
 """Reads docs/reasons.md, and generates the rows that follow from the table of reasons (``make reasons``).
 
-The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row, and
-the description in an Event's row.
+The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Iterable
 
 from forecast.model.causes import as_sentence
 from hooks import names
 from hooks.rotation.model.reason_traits import On, Topic
 from hooks.rotation.model.reasons import Reason
-from tests.docs.pages import ROOT
+from tests.docs.pages import ROOT, section
 
 PATH = ROOT / "docs" / "reasons.md"
 REASONS = PATH.read_text(encoding="utf-8")
@@ -34,42 +33,40 @@ def rows(text: str) -> list[list[str]]:
     return [re.sub(r"[`*]", "", line).split(" | ") for line in lines]
 
 
+def events(text: str) -> list[list[str]]:
+    """Return the name, the kinds of object and the type of each Event in the tables of ``text``."""
+    return [[name, *row[1:3]] for row in rows(text) for name in row[0].split(", ")]
+
+
 def generate(page: str) -> str:
-    """Return the page with one current row for each reason, and for each Event of a reason."""
+    """Return the page with one current row for each reason, and with the Events of the reasons."""
+    added = dict(re.findall(r"(?m)^\| `(\w+)` \| .*?(<br>.*) \|$", section(page, "Reasons")))
     for topic in Topic:
-        reasons = [reason for reason in Reason if reason.traits.topic is topic]
-        page = _with_rows(page, topic.value, reasons, _reason_cells)
-    with_event = [reason for reason in Reason if reason.traits.event]
-    return _with_rows(page, "Events that are named after a reason", with_event, _event_cells)
+        reasons = (reason for reason in Reason if reason.traits.topic is topic)
+        lines = (_reason_row(reason, added.get(reason, "")) for reason in reasons)
+        page = _with_rows(page, topic.value, lines)
+    return _with_rows(page, "Events that are named after a reason", _event_rows())
 
 
-def _with_rows(
-    page: str, heading: str, reasons: Sequence[Reason], cells: Callable[[Reason, str], str]
-) -> str:
+def _with_rows(page: str, heading: str, lines: Iterable[str]) -> str:
     start = page.index("---|\n", page.index(f"\n### {heading}\n")) + len("---|\n")
-    end = page.index("\n\n", start)
-    old = dict(re.findall(r"(?m)^\| `(\w+)` \| (.*) \|$", page[start:end]))
-    rows = (f"| `{reason}` | {cells(reason, old.get(reason, ''))} |" for reason in reasons)
-    return page[:start] + "\n".join(rows) + page[end:]
+    return page[:start] + "\n".join(lines) + page[page.index("\n\n", start) :]
 
 
-def _reason_cells(reason: Reason, old: str) -> str:
+def _reason_row(reason: Reason, added: str) -> str:
     traits = reason.traits
     text = f"{traits.note or as_sentence(traits.meaning)} {traits.advice}".rstrip()
-    return "".join((text, *old.partition("<br>")[1:]))
+    return f"| `{reason}` | {text}{added} |"
 
 
-def _event_cells(reason: Reason, old: str) -> str:
-    traits = reason.traits
-    assert traits.event is not None
-    when = (
-        "Once a day, while the node is skipped because"
-        if traits.emits(On.SKIPPED_CLAIM)
-        else "When"
-    )
-    description = old.rpartition(" | ")[2] or f"{when} {traits.meaning}."
-    kinds = (kind for kind, on in _KINDS.items() if on & traits.event.on)
-    return f"{', '.join(kinds)} | {traits.event.type} | {description}"
+def _event_rows() -> list[str]:
+    """Return one row for each group of Events with the same kinds of object and the same type."""
+    groups: dict[str, list[str]] = {}
+    for reason in Reason:
+        if event := reason.traits.event:
+            kinds = ", ".join(kind for kind, on in _KINDS.items() if on & event.on)
+            groups.setdefault(f"{kinds} | {event.type}", []).append(f"`{reason}`")
+    return [f"| {', '.join(group)} | {cells} |" for cells, group in groups.items()]
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ from hooks.rotation.reports.events import NORMAL_EVENTS
 from hooks.rotation.reports.ready_condition import ReadyReason
 from hooks.telemetry import drainlog
 from tests.docs.pages import ROOT, section
-from tests.docs.reasons_page import REASONS, generate, rows, subsection
+from tests.docs.reasons_page import REASONS, events, generate, rows, subsection
 from tests.support.event_kinds import EVENT_KINDS
 
 
@@ -34,14 +34,10 @@ def test_the_page_is_what_the_table_of_reasons_generates() -> None:
 
 
 def test_generating_restores_missing_and_outdated_rows_and_keeps_the_added_text() -> None:
-    stale = re.sub(r"(?m)^\| `(Suspended|StaticNodePool` \| NodePool).*\n", "", REASONS)
+    stale = re.sub(r"(?m)^\| `Suspended.*\n|`StaticNodePool`, ", "", REASONS)
     stale = stale.replace("The NodePool is being deleted.", "It goes.")
     stale = stale.replace("| `Halted` |", "| `Gone` | No longer a reason. |\n| `Halted` |")
-    lost = set(REASONS.splitlines()) ^ set(generate(stale).splitlines())
-    # Only the description of the removed Event is replaced, by the general one.
-    assert [line.split(" | ")[:3] for line in lost] == [
-        ["| `StaticNodePool`", "NodePool", "Warning"]
-    ] * 2
+    assert generate(stale) == REASONS
 
 
 def test_every_reason_of_a_sync_is_explained_once() -> None:
@@ -67,14 +63,15 @@ def test_every_finding_is_listed_in_the_order_of_the_code() -> None:
 
 def test_every_event_is_listed_once_with_its_type() -> None:
     # tests/sync/test_transitions.py compares the listed Events and their objects with those of the fixtures.
-    listed = rows(section(REASONS, "Events"))
+    listed = events(section(REASONS, "Events"))
     assert len(listed) == len({row[0] for row in listed})
     assert {row[0] for row in listed if row[2] != "Warning"} == NORMAL_EVENTS
     assert {row[2] for row in listed} == {"Normal", "Warning"}
 
 
 def test_an_event_that_is_named_after_a_reason_is_not_explained_again() -> None:
-    assert set(first_cells(subsection("Events that are named after a reason"))) <= {*Reason}
+    named = events(subsection("Events that are named after a reason"))
+    assert {row[0] for row in named} <= {*Reason}
     assert set(first_cells(subsection("Events with a name of their own"))).isdisjoint(Reason)
 
 

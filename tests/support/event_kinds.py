@@ -5,9 +5,9 @@ from __future__ import annotations
 from hooks import names
 from hooks.rotation.model.codes import Code
 from tests.docs.pages import section
-from tests.docs.reasons_page import REASONS, rows, subsection
+from tests.docs.reasons_page import REASONS, events, rows, subsection
 
 EVENT_KINDS = {
     code: [names.NODECLAIM_KIND if code == Code.SHORT_LEAD else names.NODEPOOL_KIND]
     for code, *_ in rows(subsection("Warnings about the schedule"))
-} | {event: kinds.split(", ") for event, kinds, *_ in rows(section(REASONS, "Events"))}
+} | {event: kinds.split(", ") for event, kinds, _ in events(section(REASONS, "Events"))}

@@ -60,4 +60,4 @@ def test_the_event_the_log_the_commands_and_the_docs_follow_from_one_entry(tmp_p
     assert "What to do: Wait for calm." in seen["plan --all"]
     assert "A storm is raging" in seen["plan --output html"]
     assert "| `SolarStorm` | A storm is raging. Wait for calm. |" in seen["docs"]
-    assert "| `SolarStorm` | NodePool | Warning | When a storm is raging. |" in seen["docs"]
+    assert "`SolarStorm` | NodePool | Warning |" in seen["docs"]
