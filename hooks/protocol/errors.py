@@ -5,6 +5,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+MAX_PATH_LENGTH: Final = 512
+"""The maximum length of a field path. Paths contain client-chosen keys, and errors must stay small."""
+
 
 class ShapeError(Exception):
     """The error raised when a request or a Kubernetes object does not match its schema.
@@ -25,4 +30,5 @@ class ShapeError(Exception):
 
     def with_parent(self, parent: str) -> ShapeError:
         """Return a copy of this error whose field path is prefixed with ``parent``."""
-        return ShapeError(f"{parent}.{self.field}", self.message)
+        path = parent if self.field == "body" else f"{parent}.{self.field}"
+        return ShapeError(path[:MAX_PATH_LENGTH], self.message)

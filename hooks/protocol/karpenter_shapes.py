@@ -1,109 +1,24 @@
 """Schemas of the NodePool and NodeClaim (karpenter.sh/v1) fields that node rotation reads.
 
-Validation skips all other fields. That saves time, because they make up most of a Metacontroller sync
-request. Validation also renames each annotation key to the Python field name declared here. For
-example, ``noderotation.io/started-at`` becomes ``started_at``.
+Validation skips all other fields, and renames each annotation key to the Python field name declared here.
+For example, ``noderotation.io/due-before`` becomes ``due_before``.
 
 :mod:`hooks.protocol.karpenter` converts the validated objects to dataclasses.
 """
 
-from typing import Annotated, Any, Final, NotRequired
+from typing import Annotated, Any, NotRequired
 
-from pydantic import AliasChoices, Field, OnErrorOmit, StrictInt
+from pydantic import Field, OnErrorOmit, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.common_fields import (
     ConditionDetail,
-    ConditionShape,
     Name,
     Quantities,
     RequirementShape,
     TaintShape,
 )
-
-_NODECLASS_HASH_KEYS: Final = AliasChoices(
-    "karpenter.k8s.aws/ec2nodeclass-hash",
-    "eks.amazonaws.com/nodeclass-hash",
-    "karpenter.azure.com/aksnodeclass-hash",
-    "karpenter.k8s.gcp/gcenodeclass-hash",
-    "karpenter.kwok.sh/kwoknodeclass-hash",
-)
-"""The annotations in which Karpenter's providers record the hash of a NodeClaim's node class."""
-
-
-class ClaimAnnotations(TypedDict, total=False):
-    """The annotations of a NodeClaim that noderotation reads."""
-
-    state: Annotated[str, Field(alias=names.STATE)]
-    started_at: Annotated[str, Field(alias=names.STARTED_AT)]
-    failed_at: Annotated[str, Field(alias=names.FAILED_AT)]
-    retry_count: Annotated[str, Field(alias=names.RETRY_COUNT)]
-    frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
-    larger_node: Annotated[str, Field(alias=names.LARGER_NODE)]
-    waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
-    other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
-    pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
-    surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
-    due: Annotated[str, Field(alias=names.DUE)]
-    terminates_at: Annotated[str, Field(alias=names.TERMINATION_TIME_ANNOTATION)]
-    nodepool_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
-    nodeclass_hash: Annotated[str, Field(validation_alias=_NODECLASS_HASH_KEYS)]
-
-
-class ClaimLabels(TypedDict, total=False):
-    """The labels of a NodeClaim that give its NodePool, its hostname and the kind of its machine."""
-
-    pool: Annotated[str, Field(alias=names.NODEPOOL_LABEL)]
-    instance_type: Annotated[str, Field(alias=names.INSTANCE_TYPE_LABEL)]
-    hostname: Annotated[str, Field(alias=names.HOSTNAME_LABEL)]
-    zone: Annotated[str, Field(alias=names.ZONE_LABEL)]
-    capacity_type: Annotated[str, Field(alias=names.CAPACITY_TYPE_LABEL)]
-
-
-class ClaimCondition(ConditionShape):
-    """A condition of a NodeClaim, with its reason."""
-
-    reason: NotRequired[str | None]
-
-
-class ClaimMeta(TypedDict):
-    """The ``metadata`` of a NodeClaim."""
-
-    name: Name
-    uid: Name
-    creationTimestamp: str
-    resourceVersion: NotRequired[str | None]
-    deletionTimestamp: NotRequired[str | None]
-    annotations: NotRequired[ClaimAnnotations | None]
-    labels: NotRequired[ClaimLabels | None]
-
-
-class ClaimSpec(TypedDict, total=False):
-    """The ``spec`` fields of a NodeClaim that set when it expires and how long its drain may take."""
-
-    expireAfter: str | None
-    terminationGracePeriod: str | None
-
-
-class ClaimStatus(TypedDict, total=False):
-    """The ``status`` fields of a NodeClaim that every sync reads: the Node, the image and conditions."""
-
-    nodeName: str | None
-    imageID: str | None
-    conditions: list[ClaimCondition] | None
-
-
-class ClaimShape(TypedDict):
-    """The schema of a NodeClaim in a sync request.
-
-    A request can contain a thousand NodeClaims, so the schema lists only the fields that every sync
-    needs.
-    """
-
-    metadata: ClaimMeta
-    spec: NotRequired[ClaimSpec | None]
-    status: NotRequired[ClaimStatus | None]
 
 
 class ClaimDetailSpec(TypedDict, total=False):
@@ -125,7 +40,7 @@ class ClaimDetails(TypedDict):
 
     A sync needs these details for at most one or two NodeClaims, which it fetches from the API server.
     The NodeClaims that Metacontroller sends can number a thousand, so they are parsed with the smaller
-    schema :class:`ClaimShape`.
+    schema of :mod:`hooks.protocol.claim_shapes`.
     """
 
     spec: NotRequired[ClaimDetailSpec | None]

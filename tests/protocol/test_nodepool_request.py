@@ -248,6 +248,12 @@ def test_what_has_to_be_there_and_is_not_is_named(at: str, field: str) -> None:
             "object.spec.template.spec.requirements[0].values[0]",
         ),
         (CLAIM, None, CLAIM_FIELD),
+        (f"{CLAIM} metadata name", "", f"{CLAIM_FIELD}.metadata.name"),
+        *(
+            (f"{CLAIM} metadata {part} {key}", value, f"{CLAIM_FIELD}.metadata.{part}.{key}")
+            for part, key in (("annotations", names.STATE), ("labels", names.ZONE_LABEL))
+            for value in (1, None)
+        ),
         (f"{CLAIM} metadata uid", 1, f"{CLAIM_FIELD}.metadata.uid"),
         (
             f"{CLAIM} metadata creationTimestamp",
@@ -361,6 +367,9 @@ def test_what_is_no_request_at_all_is_refused(raw: bytes) -> None:
         (b'"manager":"kubectl', b'"manager":"\\udfff kubectl'),
         (b'"manager":"kubectl', b'"manager":"\xff'),
         (b'"manager":"kubectl', b'"manager":"\x01'),
+        (b'"f:nodeName"', b'"\xff"'),
+        (b'"f:nodeName"', b'"\\udfff"'),
+        (b'"f:nodeName":{}', b'"f:nodeName":{]'),
         (b'"nodes":5', b'"nodes":05'),
         (b'"nodes":5', b'"nodes":NaN'),
         (b'"cpu":"200"', b'"cpu":NaN'),
