@@ -19,7 +19,7 @@ from tests.scenarios.stage import Object
 from tests.scenarios.wishes import ZONE, apart_from, spread
 
 POOL: Final = "large"
-MOST_GROWTH: Final = 1.5
+MOST_GROWTH: Final = 1.15
 LANES: Final = 50
 LONGEST_SYNC: Final = 2.0
 MOST_MEGABYTES: Final = 200

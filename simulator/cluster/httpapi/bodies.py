@@ -6,6 +6,7 @@ Owns the shapes of answers and the reading of request bodies.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Final
@@ -21,6 +22,7 @@ from simulator.cluster.store.apierrors import RefusedError, bad_request
 from simulator.cluster.store.kinds import is_custom
 
 NOT_SERVED: Final = Answer(HTTPStatus.NOT_FOUND, b"404 page not found\n", "text/plain")
+_METADATA_ONLY: Final = re.compile(r"; *as=(PartialObjectMetadata(?:List)?)\b")
 
 
 def encoded(value: Mapping[str, object]) -> bytes:
@@ -90,6 +92,35 @@ def listed(resource: Resource, items: list[Obj], metadata: Obj) -> Obj:
         "apiVersion": resource.api_version,
         "metadata": metadata,
         "items": items,
+    }
+
+
+def as_accepted(whole: Answer, accept: str) -> Answer:
+    """Return only the metadata of an object or a list, if the Accept header prefers that form.
+
+    Raise ApiError 406 if the header asks for the form of a list for one object, or the reverse.
+    """
+    asked = _METADATA_ONLY.search(accept.partition(",")[0])
+    if asked is None or whole.status >= HTTPStatus.BAD_REQUEST:
+        return whole
+    kind, obj = asked[1], decoded_object(whole.body)
+    if obj["kind"] == "Status":
+        return whole
+    if kind.endswith("List") != ("items" in obj):
+        found = "a list" if "items" in obj else "not a list"
+        message = f"you requested {kind}, but the requested object is {found}"
+        raise RefusedError(HTTPStatus.NOT_ACCEPTABLE, "NotAcceptable", message)
+    brief = _metadata_only(obj) | {"kind": kind}
+    if "items" in obj:
+        brief["items"] = list(map(_metadata_only, obj["items"])) or None
+    return answer(brief, whole.status)
+
+
+def _metadata_only(obj: Obj) -> Obj:
+    return {
+        "kind": "PartialObjectMetadata",
+        "apiVersion": "meta.k8s.io/v1",
+        "metadata": obj["metadata"],
     }
 
 

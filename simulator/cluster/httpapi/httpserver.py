@@ -38,6 +38,7 @@ class Request:
     content_type: str
     body: bytes
     user_agent: str = ""
+    accept: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,6 +140,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.headers.get("Content-Type") or "",
             self.rfile.read(length) if length else b"",
             self.headers.get("User-Agent") or "",
+            self.headers.get("Accept") or "",
         )
 
     def _send(self, answer: Answer) -> None:

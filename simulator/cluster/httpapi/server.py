@@ -12,7 +12,13 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from simulator.cluster.errors import ApiError
-from simulator.cluster.httpapi.bodies import NOT_SERVED, decoded, decoded_object, refused
+from simulator.cluster.httpapi.bodies import (
+    NOT_SERVED,
+    as_accepted,
+    decoded,
+    decoded_object,
+    refused,
+)
 from simulator.cluster.httpapi.discovery import Discovery
 from simulator.cluster.httpapi.httpserver import Answer, HttpServer, Request, Stream
 from simulator.cluster.httpapi.reading import Reader
@@ -93,6 +99,8 @@ class ApiServer:
         verb = verb_of(request, target)
         try:
             response = self._verb(verb, target, request)
+            if isinstance(response, Answer):
+                response = as_accepted(response, request.accept)
         except ApiError as error:
             response = refused(error)
         status = response.status if isinstance(response, Answer) else HTTPStatus.OK

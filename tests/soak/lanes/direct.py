@@ -111,8 +111,9 @@ class DirectStage(EmbeddedStage):
         """What a hook server gets for a call."""
         url, kind = urlsplit(request.url), request.headers.get("Content-Type", "")
         query = dict(parse_qsl(url.query, keep_blank_values=True))
+        body, accept = request.payload or b"", request.headers.get("Accept", "")
         answer = self._api_server.respond(
-            Request(request.method, unquote(url.path), query, kind, request.payload or b"")
+            Request(request.method, unquote(url.path), query, kind, body, accept=accept)
         )
         assert isinstance(answer, Answer)
         headers = {"Content-Type": answer.content_type, **answer.headers}
