@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import replace
 from datetime import datetime
 from typing import Final, TypeVar
 
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import AlreadyExists, Conflict, NotFound
+from hooks.cluster.inventory_changes import inventory_patch, replay_changes
 from hooks.cluster.parsing import parse_api_object
 from hooks.cluster.resources import NODEINVENTORIES, ROTATIONRECORDS, Resource
 from hooks.cluster.responses import Json
-from hooks.history.manifests import inventory_manifest, record_manifest, to_json
+from hooks.history.manifests import inventory_manifest, record_manifest
 from hooks.history.model import NodeInventory, RotationRecord
 from hooks.history.retention import StoredRecord
 from hooks.protocol.history import parse_node_inventory
@@ -32,10 +32,25 @@ class HistoryApi:
 
     connection: Connection
 
-    def read_inventory(self, pool: str) -> tuple[NodeInventory | None, Json]:
-        """Return a NodePool's inventory and its metadata, or None and ``{}`` if it does not exist."""
+    @property
+    def _brief(self) -> Connection:
+        """The connection on which the API server responds with only the metadata of an object."""
+        return self.connection.accepting(_METADATA.format(""))
+
+    def read_inventory(
+        self, pool: str, known: NodeInventory | None, meta: Json
+    ) -> tuple[NodeInventory | None, Json]:
+        """Return a NodePool's inventory and its metadata, or None and ``{}`` if it does not exist.
+
+        If an earlier version is ``known``, with the metadata ``meta``, try to read only the changes.
+        """
         path = NODEINVENTORIES.object_path(pool)
         try:
+            if known is not None:
+                with self.connection.count("get", NODEINVENTORIES):
+                    current = self._brief.get(path)["metadata"]
+                if inventory := replay_changes(known, meta, current):
+                    return inventory, current
             with self.connection.count("get", NODEINVENTORIES):
                 found = self.connection.get(path)
         except NotFound:
@@ -48,20 +63,13 @@ class HistoryApi:
 
         Raise Conflict or NotFound if the stored inventory no longer has the resourceVersion in ``meta``.
         """
-        # Only the difference is sent and only the metadata is received, whatever the size of the NodePool.
-        brief = self.connection.accepting(_METADATA.format(""))
         if old is None:
             path, body = NODEINVENTORIES.collection_path(), inventory_manifest(new)
-            with brief.count("create", NODEINVENTORIES):
-                return dict(brief.create(path, body)["metadata"])
-        path = NODEINVENTORIES.object_path(new.node_pool)
-        changed = {uid for uid, _ in old.nodes.items() ^ new.nodes.items()}
-        body = {
-            "metadata": {"resourceVersion": meta["resourceVersion"]},
-            "spec": _merge_patch(_json_with(old, changed), _json_with(new, changed)),
-        }
-        with brief.count("patch", NODEINVENTORIES):
-            return dict(brief.merge(path, body)["metadata"])
+            with self.connection.count("create", NODEINVENTORIES):
+                return dict(self._brief.create(path, body)["metadata"])
+        path, body = NODEINVENTORIES.object_path(new.node_pool), inventory_patch(old, meta, new)
+        with self.connection.count("patch", NODEINVENTORIES):
+            return dict(self._brief.merge(path, body)["metadata"])
 
     def delete_inventory(self, pool: str, meta: Json) -> None:
         """Delete an inventory, unless it has changed since ``meta`` was read."""
@@ -76,7 +84,7 @@ class HistoryApi:
         path, body = ROTATIONRECORDS.collection_path(), record_manifest(record)
         try:
             with self.connection.count("create", ROTATIONRECORDS):
-                self.connection.create(path, body)
+                self._brief.create(path, body)
         except AlreadyExists:
             return False
         return True
@@ -106,21 +114,3 @@ def _stored_record(meta: Json) -> StoredRecord | None:
         return None
     pool = (meta.get("labels") or {}).get(names.NODEPOOL_LABEL, "")
     return StoredRecord(created, meta["name"], meta["uid"], pool)
-
-
-def _json_with(inventory: NodeInventory, uids: set[str]) -> Json:
-    """Return the inventory's spec with only these nodes, because converting a thousand nodes is slow."""
-    nodes = {uid: inventory.nodes[uid] for uid in uids & inventory.nodes.keys()}
-    spec: Json = to_json(replace(inventory, nodes=nodes))
-    return spec
-
-
-def _merge_patch(old: Json, new: Json) -> Json:
-    """Return the JSON merge patch that turns ``old`` into ``new``."""
-    patch: Json = dict.fromkeys(old.keys() - new.keys())
-    for key, value in new.items():
-        before = old.get(key)
-        if value != before:
-            is_nested = isinstance(value, dict) and isinstance(before, dict)
-            patch[key] = _merge_patch(old[key], value) if is_nested else value
-    return patch

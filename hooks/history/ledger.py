@@ -212,6 +212,10 @@ class Ledger:
         stored = self.stored.incidents if self.stored else ()
         return merge_incidents((*stored, *self._incidents)) if self._incidents else stored
 
+    def is_absent(self, uid: str) -> bool:
+        """Return whether the last request lacked the NodeClaim."""
+        return uid not in self._claims
+
     def has_attempts(self, uid: str) -> bool:
         """Return whether the node has attempts, whose end only the NodePool may show."""
         return bool(self._nodes[uid].attempts)

@@ -192,7 +192,7 @@ class HistoryWriter:
                     pool.check_at = ended + self._retention.age
                     if now < pool.check_at:
                         continue
-                    clients.history.delete_inventory(name, pool.metadata or {})
+                    clients.history.delete_inventory(name, pool.metadata)
                 del self._pools[name]
                 self._changed.pop(name, None)
 

@@ -45,8 +45,9 @@ class PoolHistory:
         self.ledger = Ledger(pool, started)
         self.check_at: datetime | None = now + LONG_SILENCE
         """When to check whether the NodePool still exists, unless a sync arrives first."""
-        self.metadata: Json | None = None
-        """The metadata of the stored inventory, or None if the inventory must be read."""
+        self.metadata: Json = {}
+        """The metadata of the inventory as it was last read or written."""
+        self._must_read = True
 
     def note_sync(self, obs: Observation) -> None:
         """Remember that Metacontroller has sent the NodePool to this process."""
@@ -54,31 +55,37 @@ class PoolHistory:
         now = obs.now.replace(microsecond=0)
         version = obs.pool.resource_version, [claim.uid for claim in obs.claims]
         if self.ledger.coverage.note_sync(now, version):
-            self.ledger.must_store_coverage, self.metadata = True, None
+            self.ledger.must_store_coverage = self._must_read = True
 
     def write(self, clients: Clients, now: datetime) -> None:
         """Create the records that are due, and then update the inventory. Raise ClusterError on failure."""
         ledger, refusal = self.ledger, None
         if ledger.lacks_a_cause():
-            self.metadata = None
+            self._must_read = True
         for attempts_left in reversed(range(_MAX_WRITE_ATTEMPTS)):
-            if self.metadata is None:
-                stored, self.metadata = clients.history.read_inventory(ledger.pool)
+            if self._must_read:
+                stored, self.metadata = clients.history.read_inventory(
+                    ledger.pool, ledger.stored, self.metadata
+                )
                 ledger.adopt(stored, now)
+                self._must_read = False
             self._confirm_ends(clients.api, now)
             refusal = self._create_records(clients)
             inventory = ledger.changed_inventory()
             if inventory is None:
                 break
             # If the write fails, the stored inventory is unknown.
-            meta, self.metadata = self.metadata, None
+            self._must_read = True
             try:
-                self.metadata = clients.history.write_inventory(ledger.stored, meta, inventory)
+                self.metadata = clients.history.write_inventory(
+                    ledger.stored, self.metadata, inventory
+                )
             except (Conflict, NotFound):
                 if not attempts_left:
                     raise
             else:
                 ledger.mark_stored(inventory)
+                self._must_read = False
                 break
         if refusal is not None:
             raise refusal
@@ -88,6 +95,9 @@ class PoolHistory:
         if ledger.ended_halt():
             ledger.confirm_resume(self._read_pool(api), now)
         for uid, name in ledger.unconfirmed():
+            if ledger.is_absent(uid) and api.get_nodeclaim(name) is None:
+                ledger.confirm(uid, None, None, now)
+                continue
             # An attempt that ends with its node marks the NodeClaim before it leaves the NodePool, so the
             # NodePool is read first.
             pool = self._read_pool(api) if ledger.has_attempts(uid) else None
@@ -123,7 +133,7 @@ class PoolHistory:
         left = clients.api.list_all(resources.NODECLAIMS, labels=f"{names.NODEPOOL_LABEL}={name}")
         claims = tuple(map(_parse_claim, left))
         self.ledger.observe(Observation(now, Pool(name, deleting=True), claims=claims), ())
-        self.metadata = None
+        self._must_read = True
         self.write(clients, now)
         return True
 

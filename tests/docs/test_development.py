@@ -38,6 +38,7 @@ def test_the_page_about_the_rotation_lists_every_annotation() -> None:
         # These two are on RotationRecords, which are no state of a rotation.
         names.OUTCOME_LABEL,
         names.NODE_AGE,
+        names.INVENTORY_CHANGE,
     } | {names.DO_NOT_DISRUPT}
 
 

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from datetime import UTC, datetime, timedelta
 
 import pytest
 import requests
 
 from hooks import names
+from hooks.cluster.connection import connect
+from hooks.cluster.credentials import find_access
 from hooks.history import model
 from hooks.history.gaps import declared_gaps
 from hooks.protocol.history import parse_node_inventory
@@ -20,6 +22,7 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.stage import HookServer, RealStage
+from tests.history import transfers
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import policy
@@ -100,3 +103,10 @@ def test_the_records_match_the_observer(
     assert all(len(row.split()) == 8 for row in rows if " Rotated " in row), header
     with pytest.raises(requests.HTTPError, match="422"):
         api.patch("RotationRecord", rows[0].split()[0], {"spec": {"policy": "other"}})
+
+
+@pytest.mark.usefixtures("installation")
+def test_a_change_to_one_node_transfers_only_that_change(plane: ControlPlane) -> None:
+    with closing(connect(find_access(str(plane.kubeconfig)))) as connection:
+        transfers.check_responses_with_only_metadata(connection)
+        transfers.check_that_only_changes_are_transferred(connection)

@@ -35,6 +35,8 @@ class HistoryStage(FaultyStage):
         self.refused: dict[str, tuple[int, str]] = {}
         """The status and message with which the API server responds to each call for a resource."""
         self.calls: list[tuple[str, str]] = []
+        self.inventory_bodies: list[bytes] = []
+        """The body of each request and response that concerns a NodeInventory."""
         self._down_since: datetime | None = None
 
     def go_down(self) -> None:
@@ -76,7 +78,10 @@ class HistoryStage(FaultyStage):
                 reason = "NotFound" if status == NO_CRD[0] else "Forbidden"
                 body = json.dumps({"kind": "Status", "reason": reason, "message": message})
                 return transport.Response(status, {}, body.encode())
-        return super().call_api(request)
+        response = super().call_api(request)
+        if "/nodeinventories" in request.url:
+            self.inventory_bodies += [request.payload or b"", response.body]
+        return response
 
     def records(self, pool: str = "") -> list[Object]:
         """Return the specs of the records of one NodePool or of all, in the order of their ends."""

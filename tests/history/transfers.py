@@ -1,0 +1,78 @@
+"""Checks of what the history sends and receives. They run on the embedded and on the real API server."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from typing import Final
+
+import pytest
+from typing_extensions import override
+
+from hooks.cluster.connection import Connection
+from hooks.cluster.errors import Conflict, Refused
+from hooks.cluster.history import HistoryApi
+from hooks.cluster.inventory_changes import KEPT_CHANGES
+from hooks.cluster.resources import NODEINVENTORIES
+from hooks.cluster.transport import Request, Response
+from hooks.history.model import NodeInventory, TrackedNode
+
+NOW: Final = datetime(2026, 3, 1, tzinfo=UTC)
+
+
+@dataclass(frozen=True, slots=True)
+class _Measured(Connection):
+    sizes: list[int] = field(default_factory=list)
+
+    @override
+    def send(self, request: Request) -> Response:
+        response = Connection.send(self, request)
+        self.sizes.extend((len(request.payload or b""), len(response.body)))
+        return response
+
+
+def inventory_of(pool: str, numbers: range) -> NodeInventory:
+    """Return an inventory with one node for each number."""
+    nodes = {f"uid-{n}": TrackedNode(f"claim-{n}", f"node-{n}", created_at=NOW) for n in numbers}
+    return NodeInventory(pool, NOW, nodes=nodes)
+
+
+def check_that_only_changes_are_transferred(connection: Connection) -> None:
+    """Let one replica replace nodes among 1,000, and another run into a conflict after each change."""
+    measured = _Measured(connection.host, connection.http, connection.authorization)
+    api, old = HistoryApi(measured), inventory_of("transfers", range(1000))
+    meta = api.write_inventory(None, {}, old)
+    whole = measured.sizes.pop(0)
+    for first in range(1, KEPT_CHANGES + 3):
+        new = inventory_of("transfers", range(first, first + 1000))
+        new = replace(new, policy="odd" if first % 2 else "")
+        written = api.write_inventory(old, meta, new)
+        with pytest.raises(Conflict):
+            api.write_inventory(old, meta, new)
+        assert api.read_inventory("transfers", old, meta) == (new, written)
+        old, meta = new, written
+    assert max(measured.sizes) < 3000 < whole / 30
+    assert len(meta["annotations"]) == KEPT_CHANGES
+    assert api.read_inventory("transfers", None, {})[0] == old
+    api.delete_inventory("transfers", meta)
+
+
+def check_responses_with_only_metadata(connection: Connection) -> None:
+    """Ask for the metadata of an object, of a list and of an empty list, also in the wrong form."""
+    api, kind = HistoryApi(connection), "PartialObjectMetadata"
+    meta = api.write_inventory(None, {}, inventory_of("brief", range(1)))
+    one, many = (
+        connection.accepting(f"application/json;as={form};g=meta.k8s.io;v=v1,application/json")
+        for form in (kind, f"{kind}List")
+    )
+    path, collection = NODEINVENTORIES.object_path("brief"), NODEINVENTORIES.collection_path()
+    expected = {"kind": kind, "apiVersion": "meta.k8s.io/v1", "metadata": meta}
+    assert one.get(path) == one.merge(path, {}) == expected
+    for name, items in (("brief", [expected]), ("absent", None)):
+        found = many.get(collection, {"fieldSelector": f"metadata.name={name}"})
+        assert (found["kind"], found["items"]) == (f"{kind}List", items)
+    for client, mismatch in ((one, collection), (many, path)):
+        with pytest.raises(Refused, match=f"you requested {kind}") as refusal:
+            client.get(mismatch)
+        assert refusal.value.status == 406
+    api.delete_inventory("brief", meta)
