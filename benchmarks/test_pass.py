@@ -3,7 +3,7 @@
 The request is made from a recorded one, managedFields included, and is as large as what a real
 Metacontroller sends for such a pool (5.4 MB). A pass is everything between the
 bytes of the request and those of the answer: parse, observe, decide, write, answer; its live reads
-are answered from memory. At most 0.6 of json.loads is let pass, and 0.42 for parsing.
+are answered from memory. The cases with a policy as ``suggest`` writes it also count the history's work.
 Processor time is compared, the median of ratios, so that a busy machine changes little.
 """
 
@@ -12,9 +12,11 @@ from __future__ import annotations
 import copy
 import io
 import json
+import operator
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from statistics import median
 from time import monotonic, process_time
 from typing import Any
@@ -24,10 +26,18 @@ import structlog
 
 from benchmarks.runs import median_of_runs
 from hooks import names
+from hooks.cluster.connection import connect
+from hooks.cluster.credentials import find_access
+from hooks.cluster.history import HistoryApi
+from hooks.history.retention import Retention
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.settings import read_settings
+from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.log import configure
+from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.store.store import ObjectStore
+from tests.cluster.kubeconfigs import kubeconfig
 from tests.protocol.recorded import body, exchanges, lines, syncs
 from tests.support.live import CLAIM, NODE, POD, POOL, Live
 
@@ -36,8 +46,8 @@ Json = dict[str, Any]
 CLAIMS = 1000
 ROUNDS = 15
 BRIEF_ROUNDS = 7
-PARSE_BOUND = 0.42
-PASS_BOUND = 0.6
+PARSE_BOUND = 0.2
+PASS_BOUND = 0.35
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 OLDEST = NOW - timedelta(minutes=50)
 
@@ -48,13 +58,19 @@ class Scene:
 
     request: bytes
     live: Live
+    history: HistoryWriter | None = None
 
     def pass_over(self, raw: bytes) -> bytes:
         """Everything between two byte strings, on a cluster that is as before each time."""
         hook = NodePoolSync(
             read_settings({"NODEROTATION_TOKEN_FILE": "/dev/null"}), self.live.within, lambda: NOW
         )
-        return hook(raw, deadline=monotonic() + 60)
+        if self.history:
+            hook.on_sync = self.history.note_sync
+        answer = hook(raw, deadline=monotonic() + 60)
+        if self.history:
+            self.history.schedule(operator.call)
+        return answer
 
 
 def crowd(request: Json) -> None:
@@ -81,6 +97,25 @@ def scene(step: str, age_threshold: str) -> Scene:
     crowd(request)
     (policy,) = request["related"][names.ROTATIONPOLICY_GROUP].values()
     policy["spec"]["ageThreshold"] = age_threshold
+    return Scene(body(request), Live(around(request)))
+
+
+def suggested_scene(opens: int, oldest: timedelta, apart: timedelta) -> Scene:
+    """Return an idle NodePool with a life of 30 days, and a daily window of four hours from ``opens``."""
+    request = json.loads(scene("1-idle-sync", "calendar").request)
+    request["object"]["spec"]["template"]["spec"]["expireAfter"] = "720h"
+    for number, claim in enumerate(request["related"][names.NODECLAIM_GROUP].values()):
+        # The order of the names says nothing about the ages.
+        created = NOW - oldest + apart * (number * 387 % CLAIMS)
+        claim["metadata"]["creationTimestamp"] = created.strftime("%Y-%m-%dT%H:%M:%SZ")
+        claim["spec"]["expireAfter"] = "720h"
+    (policy,) = request["related"][names.ROTATIONPOLICY_GROUP].values()
+    del policy["spec"]["minRotationChances"]
+    policy["spec"] |= {"rotateAhead": True, "surge": {"parallelism": 5}}
+    policy["spec"]["maintenanceWindows"][0] |= {
+        "start": f"{opens:02}:00",
+        "end": f"{opens + 4:02}:00",
+    }
     return Scene(body(request), Live(around(request)))
 
 
@@ -124,6 +159,14 @@ SCENES = {
 }
 """Recorded step, ageThreshold, and what the answer holds: a stop or an error costs little, too."""
 
+SUGGESTED = {
+    "even ages, window closed": (1, timedelta(days=25), timedelta(minutes=35)),
+    "even ages, window open": (18, timedelta(days=25), timedelta(minutes=35)),
+    "one age, window closed": (1, timedelta(days=2), timedelta(seconds=2)),
+    "one age, window open": (18, timedelta(days=2), timedelta(seconds=2)),
+}
+"""The arguments of :func:`suggested_scene`. Nodes of one age need a plan for their early rotations."""
+
 
 def milliseconds(call: Callable[[bytes], object], raw: bytes) -> float:
     """Of the processor."""
@@ -145,6 +188,30 @@ def test_a_pass_costs_less_than_reading_the_request_with_json(name: str, *, brie
     step, age_threshold, members = SCENES[name]
     made = scene(step, age_threshold)
     assert sorted(json.loads(made.pass_over(made.request))) == [*members, "resyncAfterSeconds"]
+    require_bounds(name, made, brief=brief)
+
+
+@pytest.mark.parametrize("name", SUGGESTED)
+def test_so_does_a_pass_with_a_suggested_policy_and_the_history(
+    name: str, tmp_path: Path, *, brief: bool
+) -> None:
+    """Prints the medians; fails above the bounds."""
+    made = suggested_scene(*SUGGESTED[name])
+    with ApiServer(ObjectStore(lambda: NOW)) as server:
+        api = HistoryApi(connect(find_access(kubeconfig(tmp_path, server.url, {}))))
+        history = HistoryWriter(
+            lambda _: (made.live, api), lambda: NOW, Retention(timedelta(days=400), CLAIMS)
+        )
+        made = replace(made, history=history)
+        annotations = json.loads(made.pass_over(made.request)).get("annotations", {})
+        assert names.ACTIVE_ROTATION not in annotations
+        assert "api" in api.inventory_names()
+        require_bounds(name, made, brief=brief)
+        api.connection.close()
+
+
+def require_bounds(name: str, made: Scene, *, brief: bool) -> None:
+    """Measure, and fail if a median is above its bound."""
     exchanges.cache_clear()
     lines.cache_clear()
     ratios = median_of_runs(lambda: measure(name, made, BRIEF_ROUNDS if brief else ROUNDS))

@@ -13,7 +13,7 @@ from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Exclusion
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead, turns_with
+from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead
 from hooks.rotation.policy.backlog import Backlog, DemandBuilder, free_lanes, paced_by_jobs
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
@@ -99,5 +99,5 @@ class AheadPredictor:
         self.plan, self._reusable_until = plan_ahead(backlog, self._until), None
         if self._quick or len(demands) > _LARGE_POOL:
             times = self.plan.times
-            self._turns = turns_with(backlog, times) if times else backlog.turns
+            self._turns = backlog.turns_with(times) if times else backlog.turns
             self._reusable_until = now + _MAX_PLAN_AGE

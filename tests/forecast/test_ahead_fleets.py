@@ -21,7 +21,6 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.ahead import count_rescued
 from hooks.rotation.policy.backlog import backlog_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.timetable import Timetable
@@ -165,7 +164,7 @@ def test_only_unavoidable_misses_remain_and_no_node_goes_early_in_vain(seed: int
     if policy.exclusions and policy.age_threshold is not None:
         return
     backlog = backlog_of(Timetable(plain, fleet.pool, fleet.now), fleet.claims, fleet.now)
-    assert (len(backlog.missed), count_rescued(backlog)) == (without, without - misses(nodes))
+    assert (len(backlog.missed), len(backlog.rescued)) == (without, without - misses(nodes))
 
 
 def test_the_solver_moves_a_node_aside_to_fit_another() -> None:

@@ -6,7 +6,7 @@ cluster, and predicts those attributes of a :class:`Candidate` that would be slo
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Self
 
@@ -14,7 +14,7 @@ from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
-from hooks.rotation.model.blockers import load_key
+from hooks.rotation.model.blockers import NodeCheckResult, load_key
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
 from hooks.rotation.model.nodepool import Pool
@@ -109,11 +109,25 @@ class Situation(PoolSituation):
         super().__init__(obs, policy, still_drains)
         self.obs, self._opted_out = obs, opted_out
 
+    def knowing(self, loads: Mapping[str, NodeCheckResult]) -> Situation:
+        """Return the situation with the loads of more Nodes, which change the plan but not the backlog."""
+        obs = replace(self.obs, examined={**self.obs.examined, **loads})
+        informed = Situation(obs, self.policy, self.still_drains, self._opted_out)
+        informed.backlog, informed.contested = self.backlog, self.contested
+        return informed
+
+    @lazy
+    def whole_backlog(self) -> Backlog:
+        """The backlog of all NodeClaims, including those that cannot be rotated at present."""
+        return backlog_of(self.timetable, self.obs.claims, self.now)
+
     @lazy
     def backlog(self) -> Backlog:
         """The rotations that the NodePool has ahead of it, as far as the NodeClaims show them."""
         ready = (c for c in self.obs.claims if c.ready and not isinstance(c.state, Malformed))
         claims = [claim for claim in ready if claim.node_name not in self._opted_out]
+        if len(claims) == len(self.obs.claims):
+            return self.whole_backlog
         return backlog_of(self.timetable, claims, self.now)
 
     @property

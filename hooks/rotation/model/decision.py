@@ -170,6 +170,8 @@ class Decision:
     """The results of the Node checks, by NodeClaim UID. The hook server caches them for a minute."""
     eligible: int | None = None
     """The number of NodeClaims that could be rotated, or None if this sync did not count them."""
+    ahead: int = 0
+    """The number of NodeClaims that will be rotated early. It is counted together with ``eligible``."""
     awaited: str | None = None
     """The value for the NodePool's ``awaited`` annotation. See :mod:`hooks.rotation.state.workloads`."""
     findings: tuple[Finding, ...] = ()

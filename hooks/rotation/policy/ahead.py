@@ -27,7 +27,7 @@ from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import Backlog, time_to_delete
 from hooks.rotation.policy.calendar import outside
-from hooks.rotation.policy.capacity import Demand, earliest_starts, latest_starts
+from hooks.rotation.policy.capacity import Demand, latest_starts
 from hooks.rotation.policy.due import is_due_without_drift, mode_for
 from hooks.rotation.policy.schedule import deadline, failure_pause
 from hooks.rotation.policy.timetable import Timetable
@@ -80,7 +80,7 @@ def ahead_of(backlog: Backlog) -> Ahead:
     plan = plan_ahead(backlog, backlog.timetable.pool.ahead_until)
     if not plan.times:
         return plan
-    turns, due = turns_with(backlog, plan.times), {each.name: each.due for each in backlog.demands}
+    turns, due = backlog.turns_with(plan.times), {each.name: each.due for each in backlog.demands}
     starts = {name: turns[name] for name in plan.times if turns.get(name, NEVER) < due[name]}
     return replace(plan, starts=starts)
 
@@ -91,8 +91,7 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
     known = recorded if isinstance(recorded, datetime) else now
     if known <= now and not backlog.missed:
         return Ahead(urgency=backlog.urgency, forced=backlog.forced)
-    earliest = _earliest_useful_starts(backlog)
-    rescued = _rescued(backlog, earliest)
+    earliest, rescued = backlog.useful_from, backlog.rescued
     savable = [each for each in backlog.at_stake if each.name in earliest]
     at_risk = rescued | {each.name for each in savable if each.expiry <= known}
     groups = list(_crowded_groups(backlog, savable, at_risk))
@@ -104,8 +103,8 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
         for each, needed in group
         if (at := max(needed, earliest[each.name])) < each.due
     }
-    if rescued and backlog.has_loads and _count_saved(backlog, times) < len(rescued):
-        times = _early_enough(backlog, times, earliest, rescued)
+    if rescued and backlog.has_loads and backlog.count_saved(times) < len(rescued):
+        times = _early_enough(backlog, times)
     first = [each for each, _ in groups[-1]]
     return Ahead(
         times,
@@ -120,18 +119,6 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
             (e.expiry for e in first if e.name in rescued and e.expiry > known), default=None
         ),
     )
-
-
-def turns_with(backlog: Backlog, times: Mapping[str, datetime]) -> dict[str, datetime]:
-    """Return when each rotation is expected to start, if some NodeClaims become due early at ``times``."""
-    return earliest_starts(
-        backlog.time, backlog.lanes, backlog.demands, too_late_last=True, early=times
-    )
-
-
-def count_rescued(backlog: Backlog) -> int:
-    """Return how many of the nodes that would expire can be saved by rotating nodes early."""
-    return len(_rescued(backlog, _earliest_useful_starts(backlog))) if backlog.missed else 0
 
 
 def is_ahead(timetable: Timetable, claim: Claim, start: datetime) -> bool:
@@ -153,52 +140,9 @@ def is_too_late(policy: Policy, claim: Claim, now: datetime) -> bool:
     )
 
 
-def _earliest_useful_starts(backlog: Backlog) -> dict[str, datetime]:
-    """Return the time from which a rotation would save each node. Nodes that cannot be saved are left out."""
-    time, calendar = backlog.time, backlog.timetable.calendar
-    lifetime, free, times = backlog.timetable.schedule.expire_after, min(backlog.lanes).at, {}
-    longest = backlog.timetable.schedule.max_rotation_time
-    for each in backlog.at_stake:
-        last = time.last_open(each.latest)
-        if last is None:
-            continue
-        at = max(backlog.now, each.earliest)
-        if lifetime:
-            # A successor that needed its rotation by the same time as the node would only take its place.
-            later = calendar.first_open(add_clamped(last, each.lane_time))
-            # If the wait for the next window outlasts several lives, it is enough to save one of them.
-            wait = later - each.latest
-            lives = lifetime if wait <= lifetime else -(-wait // lifetime) * lifetime
-            saves = add_clamped(later, each.expiry - each.latest - lives)
-            # Like any rotation for age, an early one must give the successor a later last window.
-            following = calendar.next_usable(add_clamped(each.expiry, -longest))
-            gains = add_clamped(following, longest - lives)
-            at = max(at, min(max(saves, gains), each.due))
-        if max(at, free) <= last:
-            times[each.name] = at
-    return times
-
-
-def _rescued(backlog: Backlog, earliest: Mapping[str, datetime]) -> set[str]:
-    """Return the names of as many nodes that would expire as early rotations can save."""
-    count = _count_saved(backlog, earliest)
-    savable = [each.name for each in backlog.missed if each.name in earliest]
-    # The misses that cannot be avoided are the first ones, for which too little time is left.
-    return set(savable[-count:]) if count > 0 else set()
-
-
-def _count_saved(backlog: Backlog, times: Mapping[str, datetime]) -> int:
-    turns = turns_with(backlog, times)
-    return len(backlog.missed) - sum(each.name not in turns for each in backlog.at_stake)
-
-
-def _early_enough(
-    backlog: Backlog,
-    times: dict[str, datetime],
-    earliest: Mapping[str, datetime],
-    rescued: set[str],
-) -> dict[str, datetime]:
+def _early_enough(backlog: Backlog, times: dict[str, datetime]) -> dict[str, datetime]:
     """Return ``times``, brought forward to the last window from which a forward schedule saves the nodes."""
+    earliest, rescued = backlog.useful_from, backlog.rescued
     # Saving a slow node can displace nodes that expire after it.
     involved = rescued.union(backlog.contested)
     last = max(each.latest for each in backlog.at_stake if each.name in involved)
@@ -214,9 +158,7 @@ def _early_enough(
         }
 
     counts = range(calendar.count(backlog.now, last) + 1)
-    return in_last(
-        bisect_left(counts, len(rescued), key=lambda n: _count_saved(backlog, in_last(n)))
-    )
+    return in_last(bisect_left(counts, len(rescued), key=lambda n: backlog.count_saved(in_last(n))))
 
 
 def _crowded_groups(
@@ -229,17 +171,18 @@ def _crowded_groups(
     last = max((index for index, each in enumerate(demands) if each.name in at_risk), default=-1)
     if last < 0:
         return
-    schedules = list(_backward_schedules(backlog, demands, last + 1))
+    usual, failing, slow = _backward_schedules(backlog, demands, last + 1)
     # A node is due one rotation before its start, because another node may have just taken the lane.
     lead = max((each.lane_time for each in demands), default=timedelta())
     group: list[tuple[Demand, datetime]] = []
     for each in reversed(demands[: last + 1]):
-        own = backlog.time.last_open(each.latest)
+        own = backlog.last_starts[each.name]
         if group and own is not None and add_clamped(own, lead) <= group[-1][1]:
             yield group[::-1]
             group = []
         if group or each.name in at_risk:
-            start = min(schedule.get(each.name, backlog.now) for schedule in schedules)
+            name, now = each.name, backlog.now
+            start = min(usual.get(name, now), failing.get(name, now), slow.get(name, now))
             group.append((each, add_clamped(start, -lead)))
     if group:
         yield group[::-1]

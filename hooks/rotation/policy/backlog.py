@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import cache, partial
 
@@ -21,6 +21,7 @@ from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
 from hooks.rotation.policy.schedule import deadline, expected_rotation_time, failure_pause
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY, HORIZON, OpenTime
+from hooks.values import replace
 
 
 @dataclass(frozen=True)
@@ -76,6 +77,55 @@ class Backlog:
                 at = add_clamped(turn, longest + each.lane_time)
         return [each.name for each in self.at_stake[:count]]
 
+    @lazy
+    def last_starts(self) -> dict[str, datetime | None]:
+        """The last open moment at which each entry of ``at_stake`` can start in time, if there is one."""
+        return {each.name: self.time.last_open(each.latest) for each in self.at_stake}
+
+    @lazy
+    def useful_from(self) -> dict[str, datetime]:
+        """The time from which a rotation would save each node. Nodes that cannot be saved are left out."""
+        calendar = self.timetable.calendar
+        lifetime, free, times = self.timetable.schedule.expire_after, min(self.lanes).at, {}
+        longest = self.timetable.schedule.max_rotation_time
+        for each in self.at_stake:
+            last = self.last_starts[each.name]
+            if last is None:
+                continue
+            useful = ALWAYS
+            if lifetime:
+                # A successor that needed its rotation by the same time as the node would only take its place.
+                later = calendar.first_open(add_clamped(last, each.lane_time))
+                # If the wait for the next window outlasts several lives, it is enough to save one of them.
+                wait = later - each.latest
+                lives = lifetime if wait <= lifetime else -(-wait // lifetime) * lifetime
+                saves = add_clamped(later, each.expiry - each.latest - lives)
+                # Like any rotation for age, an early one must give the successor a later last window.
+                following = calendar.next_usable(add_clamped(each.expiry, -longest))
+                gains = add_clamped(following, longest - lives)
+                useful = min(max(saves, gains), each.due)
+            at = max(self.now, each.earliest, useful)
+            if at <= last and free <= last:
+                times[each.name] = at
+        return times
+
+    @lazy
+    def rescued(self) -> set[str]:
+        """The names of as many nodes that would expire as early rotations can save."""
+        count = self.count_saved(self.useful_from) if self.missed else 0
+        savable = [each.name for each in self.missed if each.name in self.useful_from]
+        # The misses that cannot be avoided are the first ones, for which too little time is left.
+        return set(savable[-count:]) if count > 0 else set()
+
+    def count_saved(self, times: Mapping[str, datetime]) -> int:
+        """Return how many fewer nodes expire if some NodeClaims become due early at ``times``."""
+        turns = self.turns_with(times)
+        return len(self.missed) - sum(each.name not in turns for each in self.at_stake)
+
+    def turns_with(self, times: Mapping[str, datetime]) -> dict[str, datetime]:
+        """Return when each rotation starts if some NodeClaims become due early at ``times``."""
+        return earliest_starts(self.time, self.lanes, self.demands, too_late_last=True, early=times)
+
     def with_loads(self, loads: Iterable[Queued]) -> Backlog:
         """Return the backlog with the shared workloads and the slow drains of the given nodes."""
         policy, changed = self.timetable.policy, dict[str, Demand]()
@@ -85,19 +135,23 @@ class Backlog:
         demands = {e.name: e for e in self.demands}
         forces = policy.safety.on_last_chance is not OnLastChance.EXPIRE
         # A drain that waits frees its lane, so it takes its whole time only from nodes of the same workload.
-        uses = Counter(name for each in matter for name in each.workloads)
-        matter = [
-            replace(e, evictable=all(uses[name] == 1 for name in e.workloads)) for e in matter
-        ]
+        if any(each.blocked for each in matter):
+            uses = Counter(name for each in matter for name in each.workloads)
+            matter = [
+                replace(e, evictable=all(uses[name] == 1 for name in e.workloads))
+                if e.blocked
+                else e
+                for e in matter
+            ]
         skipped = [each for each in matter if each.blocked and policy.safety.enforce]
         forced = last_chances(policy, skipped, self.now, skipped[0].claim) if skipped else {}
         for load in matter:
-            each = demands[load.claim.name]._replace(workloads=load.workloads)
+            each = replace(demands[load.claim.name], workloads=load.workloads)
             if load.blocked:
-                each = each._replace(lane_time=time_in_lane(policy, load))
+                each = replace(each, lane_time=time_in_lane(policy, load))
             if each.name in forced:
                 at = max(each.earliest, forced[each.name] if forces else NEVER)
-                each = each._replace(due=max(each.due, at), drift_due=NEVER, earliest=at)
+                each = replace(each, due=max(each.due, at), drift_due=NEVER, earliest=at)
             demands[each.name] = changed[each.name] = each
         # The lanes stay busy only if a workload with many nodes does not wait for all other nodes.
         chained = [each for each in changed.values() if each.name not in forced]
@@ -148,7 +202,7 @@ def paced_by_jobs(policy: Policy, demands: list[Demand]) -> list[Demand]:
     share = policy.parallelism / max_closed_nodes(policy.jobs, len(demands))
     closed = min(policy.jobs.close_before, HORIZON)
     return [
-        each._replace(lane_time=max(each.lane_time, (closed + each.lane_time) * share))
+        replace(each, lane_time=max(each.lane_time, (closed + each.lane_time) * share))
         for each in demands
     ]
 

@@ -4,6 +4,9 @@
 schedules backwards from the deadlines, and says how long each node can wait.
 """
 
+# The loops run several times for each node in each sync, and `min` and `max` would double their time.
+# ruff: noqa: PLR1730
+
 from __future__ import annotations
 
 from bisect import insort
@@ -16,6 +19,7 @@ from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.policy.windows import OpenTime
+from hooks.values import value_class
 
 
 class Priority(IntEnum):
@@ -26,7 +30,8 @@ class Priority(IntEnum):
     TOO_LATE = 2
 
 
-class Demand(NamedTuple):
+@value_class
+class Demand:
     """What the rotation of one NodeClaim needs from the maintenance windows."""
 
     name: str
@@ -76,7 +81,9 @@ def earliest_starts(
     queue, turns, at = list[tuple[Priority, int]](), _WorkloadTurns(time, free), ALWAYS
     periods, closes = iter(time.periods), ALWAYS
     while queue or arrivals:
-        at = max(at, lanes[0]) if queue else max(at, lanes[0], arrivals[0][0])
+        ready = lanes[0] if queue or arrivals[0][0] < lanes[0] else arrivals[0][0]
+        if at < ready:
+            at = ready
         while at >= closes:
             if (period := next(periods, None)) is None:
                 return starts
@@ -111,11 +118,16 @@ class _WorkloadTurns:
         # Each waiting node gets a later time than the one before it. Otherwise all would ask at every turn.
         taken = self._reserved if node.name in self._asked else self._promised
         self._asked.add(node.name)
-        turn = self._time.first_open(max(at, *(taken.get(name, at) for name in node.workloads)))
+        turn = at
+        for name in node.workloads:
+            if name in taken and turn < taken[name]:
+                turn = taken[name]
+        turn = self._time.first_open(turn)
         # A node whose turn comes too late still keeps others from overtaking it.
         end = add_clamped(turn, node.lane_time) if turn <= node.latest else min(turn, node.expiry)
         for name in node.workloads:
-            self._promised[name] = max(end, self._promised.get(name, end))
+            if self._promised.get(name, end) <= end:
+                self._promised[name] = end
             if turn == at:
                 self._reserved[name] = end
         return turn
@@ -129,17 +141,21 @@ def latest_starts(
     ``demands`` must be in the order of rotation. No rotation starts within ``reserve`` of a period's ends. A
     node that does not fit is left out, and takes none of the capacity.
     """
-    # Both collections hold the times from which a lane or a workload is taken. The heap of the lanes is
-    # ordered by the distance from NEVER, so that the lane that is free the longest comes first.
-    lanes, workloads = [(ZERO, NEVER)] * parallelism, dict[str, datetime]()
+    # Both collections hold the times from which a lane or a workload is taken. The lanes are sorted, so
+    # that the lane that is free the longest comes last.
+    lanes, workloads = [NEVER] * parallelism, dict[str, datetime]()
     starts = {}
     for each in reversed(demands):
-        taken = lanes[0][1]
+        taken = lanes[-1]
         for name in each.workloads:
-            taken = min(taken, workloads.get(name, NEVER))
-        start = time.last_open(min(each.latest, add_clamped(taken, -each.lane_time)), reserve)
-        if start is not None:
-            heapreplace(lanes, (NEVER - start, start))
+            if name in workloads and workloads[name] < taken:
+                taken = workloads[name]
+        latest = add_clamped(taken, -each.lane_time)
+        if each.latest < latest:
+            latest = each.latest
+        if (start := time.last_open(latest, reserve)) is not None:
+            lanes.pop()
+            insort(lanes, start)
             for name in each.workloads:
                 workloads[name] = start
             starts[each.name] = start

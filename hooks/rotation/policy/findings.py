@@ -6,12 +6,15 @@ fatal finding prevents new rotations from starting. No finding stops a rotation 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import datetime
+from functools import partial
 
 from hooks.rotation.model.codes import Finding, finding_sort_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.exclusions import exclusion_findings
 from hooks.rotation.policy.feasibility import (
     fatal_findings_of_policy,
@@ -27,8 +30,16 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import window_figures
 
 
-def findings(timetable: Timetable, claims: tuple[Claim, ...], now: datetime) -> tuple[Finding, ...]:
-    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code."""
+def findings(
+    timetable: Timetable,
+    claims: tuple[Claim, ...],
+    now: datetime,
+    backlog: Callable[[], Backlog] | None = None,
+) -> tuple[Finding, ...]:
+    """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code.
+
+    ``backlog`` returns the backlog of ``claims``, if the caller needs it too.
+    """
     # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
     # short_lead() instead.
     policy, pool, schedule = timetable.policy, timetable.pool, timetable.schedule
@@ -37,7 +48,9 @@ def findings(timetable: Timetable, claims: tuple[Claim, ...], now: datetime) -> 
     # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
     if not fatal:
         result += warnings_of_age(policy, schedule)
-        result += throughput_findings(timetable, claims, now)
+        result += throughput_findings(
+            timetable, claims, backlog or partial(backlog_of, timetable, claims, now)
+        )
         result += exclusion_findings(timetable, claims, now)
     return tuple(sorted(result, key=finding_sort_key))
 

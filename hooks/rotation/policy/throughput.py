@@ -10,15 +10,14 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
 from hooks.rotation.model.codes import Code, Finding, warning
 from hooks.rotation.model.durations import ZERO, format_human_duration, format_timestamp
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.policy.ahead import count_rescued
-from hooks.rotation.policy.backlog import Backlog, backlog_of
+from hooks.rotation.policy.backlog import Backlog
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.schedule import Schedule, multiply_duration
 from hooks.rotation.policy.timetable import Timetable
@@ -32,7 +31,7 @@ No real cluster has this many nodes.
 
 
 def throughput_findings(
-    timetable: Timetable, claims: tuple[Claim, ...], now: datetime
+    timetable: Timetable, claims: tuple[Claim, ...], backlog: Callable[[], Backlog]
 ) -> Iterator[Finding]:
     """Yield warnings if the maintenance windows cannot fit the rotations of all the NodePool's nodes.
 
@@ -40,7 +39,7 @@ def throughput_findings(
     """
     yield from _check_average_rate(timetable, claims)
     if claims:
-        yield from _check_burst(backlog_of(timetable, claims, now), timetable.schedule)
+        yield from _check_burst(backlog(), timetable.schedule)
     yield from _check_window_gap(timetable.schedule)
 
 
@@ -71,7 +70,7 @@ def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iter
 def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
     """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time."""
     policy, time, missed = backlog.timetable.policy, backlog.time, backlog.missed
-    rescued = count_rescued(backlog)
+    rescued = len(backlog.rescued)
     if policy.rotate_ahead:
         missed, rescued = missed[: len(missed) - rescued], 0
     window_count = schedule.chances or policy.chances

@@ -81,7 +81,10 @@ class OpenTime:
     def last_open(self, at: datetime, reserve: timedelta = ZERO) -> datetime | None:
         """Return the last open moment up to ``at`` that is ``reserve`` away from its period's ends."""
         index = bisect_right(self.starts, add_clamped(at, -reserve) if reserve else at)
-        return min(at, self.periods[index - 1].end - (reserve or SECOND)) if index else None
+        if not index:
+            return None
+        last = self.periods[index - 1].end - (reserve or SECOND)
+        return at if at < last else last  # noqa: FURB136 - `min` is slower
 
 
 @dataclass(frozen=True, slots=True)

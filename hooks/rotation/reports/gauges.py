@@ -65,9 +65,10 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     if governed is None:
         return base_figures
     policy, schedule, now = governed.policy, governed.schedule, view.now
-    eligible = decision.eligible
+    eligible, ahead = decision.eligible, decision.ahead
     if eligible is None:
         eligible = sum(is_eligible(governed.situation, claim) for claim in claims)
+        ahead = len(governed.situation.ahead.starts)
     verifying = pending_verifications(pool)
     return replace(
         base_figures,
@@ -90,7 +91,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         halt=halt_of(pool, policy),
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
-        ahead=len(governed.situation.ahead.starts),
+        ahead=ahead,
     )
 
 

@@ -29,7 +29,8 @@ def report_invalid_annotations(obs: Observation) -> Upkeep:
     found: list[tuple[Pool | Claim, str, str]] = [
         (obs.pool, key, text) for key, text in _invalid_pool_annotations(obs.pool)
     ]
-    found += ((c, key, text) for c in obs.claims for key, text in _invalid_claim_annotations(c))
+    attempted = (c for c in obs.claims if c.state or c.started_at or c.failed_at or c.retry_count)
+    found += ((c, key, text) for c in attempted for key, text in _invalid_claim_annotations(c))
     return Upkeep(
         reports=tuple(_log_line(*each) for each in found),
         events=tuple(_event(obs, *each) for each in found),

@@ -36,8 +36,7 @@ def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
     """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped."""
     obs = situation.obs
     if loads := read_loads(situation, reader):
-        informed = replace(obs, examined={**obs.examined, **loads})
-        situation = Situation(informed, situation.policy, situation.still_drains)
+        situation = situation.knowing(loads)
     situation = without_opted_out_nodes(situation, reader, obs.now)
     queue, census, next_change, waiting = rotation_queue(situation)
     search = _CachingSearch(situation, reader, census)

@@ -116,6 +116,7 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
+        ahead=len(selection.ahead.starts),
         findings=_findings(view),
     )
 
@@ -274,6 +275,7 @@ def _idle(view: View, blocker: StartBlocker, selection: Selection) -> Decision:
         census=selection.census,
         examined=selection.examined,
         eligible=selection.eligible,
+        ahead=len(selection.ahead.starts),
         findings=_findings(view),
     )
 
@@ -301,7 +303,10 @@ def _findings(view: View) -> tuple[Finding, ...]:
     governed = view.governed
     if governed is None:
         return ()
-    found = findings(governed.situation.timetable, view.obs.claims, view.now)
+    situation = governed.situation
+    found = findings(
+        situation.timetable, view.obs.claims, view.now, lambda: situation.whole_backlog
+    )
     # The user has nothing to fix if noderotation's own successor nodes use up the NodePool's limits.
     return tuple(
         finding
