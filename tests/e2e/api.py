@@ -174,9 +174,9 @@ class Api:
         query = {"fieldManager": "e2e", "force": "true"}
         self._send("PATCH", path, query, body=one, headers={"Content-Type": APPLY_PATCH})
 
-    def snapshot(self, kind: str) -> tuple[list[Object], str]:
-        """All objects of a kind, and the resourceVersion from which a watch goes on."""
-        answer = self._send("GET", PATHS[kind]).json()
+    def snapshot(self, kind: str, **selectors: str) -> tuple[list[Object], str]:
+        """The objects that ``find`` returns, and the resourceVersion from which a watch goes on."""
+        answer = self._send("GET", PATHS[kind], selectors).json()
         return answer["items"], answer["metadata"]["resourceVersion"]
 
     def watch(self, kind: str, version: str, seconds: int) -> Watch:

@@ -16,8 +16,11 @@ from typing import Self
 
 import requests
 
+from simulator.cluster.store.queryselectors import Matcher, matcher_from
 from simulator.verdict.history import Change, Object, write
 from tests.e2e.api import GROUPS, Api, Watch
+from tests.scenarios.embedded_api import RESOURCES
+from tests.scenarios.stage import LONGEST
 from tests.support.waiting import wait_until
 
 WATCHED = 3600
@@ -109,18 +112,27 @@ class Recorder:
                     return change
             looked_at += len(fresh)
 
-    def catch_up(self, seconds: float) -> None:
-        """Wait until the history includes the current state of every kind."""
-        for kind in self._known:
-            has_arrived = partial(self._includes, kind, *self._api.snapshot(kind))
-            wait_until(f"the history of each {kind} is current", has_arrived, seconds)
+    def catch_up(self, *kinds: str, labels: str = "", fields: str = "") -> None:
+        """Wait until the history includes the current state of the selected objects, by default of all kinds.
 
-    def _includes(self, kind: str, items: list[Object], version: str) -> bool:
+        Each kind has its own watch, and one watch can be behind the others.
+        """
+        for kind in kinds or self._known:
+            selected = matcher_from(RESOURCES[kind], labels, fields)
+            listed = self._api.snapshot(kind, labelSelector=labels, fieldSelector=fields)
+            has_arrived = partial(self._includes, kind, selected, *listed)
+            wait_until(f"the history of each {kind} is current", has_arrived, LONGEST)
+
+    def _includes(self, kind: str, selected: Matcher, items: list[Object], version: str) -> bool:
         """Return whether the writes and deletions that led to a list at ``version`` have arrived."""
         changes = [one for one in self.changes if one.kind == kind]
         seen = max((one.revision for one in changes), default=0)
-        last = {one.object["metadata"]["uid"]: one.type for one in changes}
-        present = {uid for uid, what in last.items() if what != "DELETED"}
+        last = {one.object["metadata"]["uid"]: one for one in changes}
+        present = {
+            uid
+            for uid, one in last.items()
+            if one.type != "DELETED" and selected.matches(one.object)
+        }
         listed = {one["metadata"]["uid"]: int(_version(one)) for one in items}
         is_same = present == set(listed) and seen >= max(listed.values(), default=0)
         return is_same or seen >= int(version)

@@ -21,6 +21,7 @@ from types import MappingProxyType, TracebackType
 from typing import Self
 
 from simulator.verdict.history import Change
+from simulator.verdict.queries import POOL_LABEL, SURGE_FOR
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.front import EVERYBODY
@@ -154,6 +155,12 @@ class RealStage:
     def changes(self) -> Sequence[Change]:
         """What has happened to this scenario's pools since it began."""
         return self.history.of(self.name, self._since)
+
+    def catch_up(self, pool: str) -> None:
+        """Wait for the watches of the NodePool and its NodeClaims, Nodes and placeholders."""
+        self.history.catch_up("NodePool", fields=f"metadata.name={pool}")
+        self.history.catch_up("NodeClaim", "Node", labels=f"{POOL_LABEL}={pool}")
+        self.history.catch_up("Pod", labels=SURGE_FOR)
 
     def now(self) -> datetime:
         """The clock on the wall."""

@@ -17,7 +17,6 @@ from simulator.verdict.lifecycle import all_replaced, one_new_node_each
 from simulator.verdict.queries import (
     POOL_LABEL,
     STATE,
-    SURGE_FOR,
     anchors,
     annotation,
     label,
@@ -77,7 +76,7 @@ class RotationDriver(Steps):
         self.freeze()
         host: str = self.placeholder("Running").object["spec"]["nodeName"]
         self.marked(host)
-        self.catch_up()
+        self.stage.catch_up(self.pool)
         return host
 
     def renew(self, *claims: str) -> None:
@@ -142,7 +141,7 @@ class RotationDriver(Steps):
             f"the rotations of {self.pool} are over", is_over, LONGEST + 100 * len(leaving)
         )
         self.stage.pause(SETTLED_FOR)
-        self.catch_up()
+        self.stage.catch_up(self.pool)
 
     def dismiss_superfluous(self) -> None:
         """Where others are, delete each node too many that a lost race has brought, as people would."""
@@ -154,12 +153,12 @@ class RotationDriver(Steps):
             f"nodes too many of {self.pool} are gone",
             lambda: not lost & set(self.world.claims()) and self.world.is_settled(),
         )
-        self.catch_up()
+        self.stage.catch_up(self.pool)
 
     def rest(self) -> None:
         """Wait until nothing is under way."""
         self.stage.wait_until(f"{self.pool} is at rest", self.is_at_rest)
-        self.catch_up()
+        self.stage.catch_up(self.pool)
 
     def is_at_rest(self) -> bool:
         """Return whether the pool is idle, and the world is as it should be."""
@@ -169,38 +168,6 @@ class RotationDriver(Steps):
         """Return whether there is no anchor, verification, mark or placeholder."""
         idle = self.unanchored() and not verified_claims(self.world.pool())
         return idle and self.no_placeholder() and not self.world.has_marked_node()
-
-    def catch_up(self) -> None:
-        """Wait until the history shows the NodePool and its NodeClaims, Nodes and placeholders as they are.
-
-        Each kind has its own watch, and one watch can be behind the others.
-        """
-        api, of_pool = self.stage.api, f"{POOL_LABEL}={self.pool}"
-        selectors = {"NodeClaim": of_pool, "Node": of_pool, "Pod": SURGE_FOR}
-
-        def is_current() -> bool:
-            pool = api.find_one("NodePool", self.pool)
-            live = [] if pool is None else [("NodePool", pool)]
-            for kind, selector in selectors.items():
-                live += [(kind, one) for one in api.find(kind, labelSelector=selector)]
-            last = {(one.kind, one.object["metadata"]["uid"]): one for one in self.changes}
-            recorded = [(one.kind, one.object) for one in last.values() if one.type != "DELETED"]
-            return self._versions(recorded) == self._versions(live)
-
-        self.stage.wait_until(f"the history of {self.pool} is up to date", is_current)
-
-    def _versions(self, objects: Sequence[tuple[str, Object]]) -> set[str]:
-        """Return the resource versions of the objects that ``catch_up`` waits for."""
-
-        def is_ours(kind: str, thing: Object) -> bool:
-            name: str = thing["metadata"]["name"]
-            if kind in {"NodeClaim", "Node"}:
-                return label(thing, POOL_LABEL) == self.pool
-            if kind == "Pod":
-                return name.startswith(self._surge_prefix) and label(thing, SURGE_FOR) is not None
-            return (kind, name) == ("NodePool", self.pool)
-
-        return {one["metadata"]["resourceVersion"] for kind, one in objects if is_ours(kind, one)}
 
     # --- What the history says ---
 

@@ -97,6 +97,10 @@ class EmbeddedStage:
         self._history += changes_of(self.cluster.store, START, after=latest)
         return self._history
 
+    def catch_up(self, pool: str) -> None:
+        """Finish the present moment. This history is read from the store, and cannot be behind."""
+        self.wait_until(f"the history of {pool} is current", lambda: True)
+
     def now(self) -> datetime:
         """The cluster's clock."""
         return self.cluster.clock.now()

@@ -110,6 +110,10 @@ class Stage(Protocol):
         """
         ...
 
+    def catch_up(self, pool: str) -> None:
+        """Wait until the history is current for a NodePool and its NodeClaims, Nodes and placeholders."""
+        ...
+
     def now(self) -> datetime:
         """The present moment of this cluster."""
         ...

@@ -6,6 +6,7 @@ import io
 import json
 import re
 from collections.abc import Iterator
+from unittest.mock import Mock
 
 import pytest
 import structlog
@@ -51,6 +52,14 @@ def test_a_line_is_one_json_object_with_the_fixed_keys(out: io.StringIO) -> None
         "node": "n\n1",
         "passed_over": {"tooYoung": 2},
     }
+
+
+def test_a_line_and_its_newline_are_one_write(out: io.StringIO) -> None:
+    # gunicorn writes to the same stream, and could otherwise split the line.
+    stream = Mock(wraps=out)
+    configure("info", stream)
+    structlog.get_logger().info("hello")
+    assert [call.args[0][-2:] for call in stream.write.call_args_list] == ["}\n"]
 
 
 @pytest.mark.parametrize(("level", "written"), [("debug", 1), ("INFO", 1), ("warning", 0)])

@@ -208,13 +208,8 @@ class Scene:
         self.wait_for("tracking has ended", is_so, app)
         # The last Event is created before tracking ends, but another watch delivers it.
         about = f"involvedObject.kind=Deployment,involvedObject.name={app or self.name}"
-        selector = f"{about},metadata.namespace={self.namespace}"
-        created = set(map(uid, self.api.find("Event", fieldSelector=selector)))
-        return self.wait_for(
-            "its Events have arrived",
-            lambda told: created <= {uid(one.object) for one in told.kind("Event")},
-            app,
-        )
+        self.history.catch_up("Event", fields=f"{about},metadata.namespace={self.namespace}")
+        return self.told(app)
 
     def at_once(self, app: str, holds: Callable[[Object], bool]) -> Change:
         """Wait for a change of the Deployment, and return in the same moment."""

@@ -262,7 +262,7 @@ def _await_end(driver: RotationDriver, *claims: str) -> None:
         driver.reported("RotationCompleted", claim)
     driver.stage.wait_until(f"{driver.pool} is idle", driver.is_idle)
     driver.stage.pause(SETTLED_FOR)
-    driver.catch_up()
+    driver.stage.catch_up(driver.pool)
 
 
 def _claim_of(driver: RotationDriver, pod: Object) -> str:

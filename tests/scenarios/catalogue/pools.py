@@ -63,7 +63,7 @@ def a_pool_is_deleted(stage: Stage) -> None:
     stage.wait_until("the NodePool is gone", lambda: not api.find_one("NodePool", driver.pool))
     stage.wait_until("the placeholder is gone", driver.no_placeholder)
     stage.wait_until("its nodes are gone", lambda: world.claims() == world.ready_nodes() == [])
-    driver.catch_up()
+    driver.stage.catch_up(driver.pool)
 
     assert driver.complaints(without=ALL_GO_AT_ONCE) == []
     assert driver.reports() == []

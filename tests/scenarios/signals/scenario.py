@@ -199,7 +199,7 @@ class Signals:
         driver.reported("GovernanceLost")
         self._comes("nobody governs any more", {"reason": "NoPolicy"})
         self.stage.wait_until("the placeholder is gone", driver.no_placeholder)
-        driver.catch_up()
+        driver.stage.catch_up(driver.pool)
 
     def _finish(self, claim: str) -> None:
         """Wait for the end, and see to it that the next scene finds one node."""

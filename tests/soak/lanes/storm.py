@@ -101,7 +101,7 @@ class Storm:
         except TimeoutError as error:
             broken.append(str(error))
         for driver in self._drivers:
-            driver.catch_up()
+            driver.stage.catch_up(driver.pool)
             broken += breaches(self._stage.changes, driver.pool, self.operators)
         return broken
 

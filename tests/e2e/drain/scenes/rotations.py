@@ -94,7 +94,7 @@ def _rotate(scene: Scene) -> Told:
 
     wait_until(f"{claim} is rotated", is_over, ROTATION, every=1)
     assert node_of(scene.only_pod()) != left
-    scene.history.catch_up(LONGEST)
+    scene.history.catch_up()
     assert complaints(_history(scene), scene.name) == []
     return scene.told()
 
