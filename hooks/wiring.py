@@ -18,8 +18,6 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
-import structlog
-
 from hooks import names
 from hooks.admission.eviction import EvictionReview
 from hooks.app.routes import WsgiApp, create_app
@@ -41,6 +39,7 @@ from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.calls import count_calls
 from hooks.telemetry.certificate import CertificateExpiryMetric
 from hooks.telemetry.drain_metrics import EvictionMetrics, RolloutMetrics
+from hooks.telemetry.log import get_logger
 from hooks.telemetry.metrics import Metrics
 
 READINESS_TIMEOUT: Final = 2.0
@@ -137,7 +136,7 @@ def prepare_cluster(settings: Settings, connection: Connection, now: datetime) -
     if problem is not None:
         return problem
     cleanup = sweep_stale(connection, settings.namespace, now)
-    log = structlog.get_logger()
+    log = get_logger()
     for change in cleanup.changes:
         log.info("swept", kind=change.kind, object=change.name, keys=change.keys)
     for failure in cleanup.failures:

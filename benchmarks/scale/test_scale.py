@@ -22,7 +22,7 @@ POOL: Final = "large"
 MOST_GROWTH: Final = 1.15
 LANES: Final = 50
 LONGEST_SYNC: Final = 2.0
-MOST_MEGABYTES: Final = 200
+MOST_MEGABYTES: Final = 170
 DUE: Final = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
 
 pytestmark = pytest.mark.timeout(900)

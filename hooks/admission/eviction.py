@@ -18,8 +18,6 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Final
 
-import structlog
-
 from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
 from hooks.admission.response import render
@@ -35,6 +33,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
 from hooks.telemetry.drain_metrics import EvictionMetrics
 from hooks.telemetry.drainlog import DrainLog
+from hooks.telemetry.log import get_logger
 
 MAX_PATCH_ATTEMPTS: Final = 2
 """How many times the webhook tries to patch a Deployment. After a conflict it reads the Deployment again."""
@@ -105,7 +104,7 @@ class EvictionReview:
                 Reason.INTERNAL_ERROR, f"The webhook failed to check the Pod ({error})"
             )
         except Exception:
-            log = structlog.get_logger()
+            log = get_logger()
             log.exception("review failed", request_id=request_id)
             return allow_after_failure(
                 Reason.INTERNAL_ERROR,

@@ -10,7 +10,6 @@ import json
 from collections.abc import Mapping
 from typing import Final
 
-import structlog
 from flask import Response, g, request
 from werkzeug.exceptions import (
     HTTPException,
@@ -25,6 +24,7 @@ from werkzeug.exceptions import (
 
 from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
+from hooks.telemetry.log import get_logger
 from hooks.values import value_class
 
 JSON: Final = "application/json"
@@ -86,7 +86,7 @@ def problem_of(error: Exception) -> Problem:
 def error_response(error: Exception) -> Response:
     """Log an exception and return its JSON error response. An unexpected one is logged with a traceback."""
     problem = problem_of(error)
-    log = structlog.get_logger()
+    log = get_logger()
     log_fields = {"request_id": g.request_id, "path": request.path}
     details = {"code": problem.code, "field": problem.field, "message": problem.message}
     if problem.status == INTERNAL_SERVER_ERROR:

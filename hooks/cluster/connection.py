@@ -125,6 +125,8 @@ class Connection:
                 return
             if self.retries is not None:
                 seen.update(map(_key_of, items))
+            # Otherwise this page would stay in memory while the next one is parsed.
+            del page, items
 
     def page(self, path: str, query: Mapping[str, str]) -> Json:
         """Read and return one page of the collection at an API path. The API server may compress it."""

@@ -90,13 +90,13 @@ class DrainApiClient(BaseClient, DrainApi):
     def list_labelled_pods(self, namespace: str, labels: Mapping[str, str]) -> list[Json]:
         selector = ",".join(f"{key}={value}" for key, value in labels.items())
         api = ApiClient(self.connection)
-        return api.list_all(PODS, most=MAX_LISTED, namespace=namespace, labels=selector)
+        return list(api.list_all(PODS, most=MAX_LISTED, namespace=namespace, labels=selector))
 
     @override
     def list_running_pods(self, namespace: str, selector: str, most: int) -> list[Json]:
         api = ApiClient(self.connection)
-        return api.list_all(
-            PODS, "status.phase=Running", most, namespace=namespace, labels=selector
+        return list(
+            api.list_all(PODS, "status.phase=Running", most, namespace=namespace, labels=selector)
         )
 
     @override
@@ -107,8 +107,10 @@ class DrainApiClient(BaseClient, DrainApi):
     def list_node_events(self, name: str, reason: str) -> list[Json]:
         node_selector = f"involvedObject.kind=Node,involvedObject.name={escape_field_value(name)}"
         fields = f"{node_selector},reason={reason}"
-        return ApiClient(self.connection).list_all(
-            event_resource_of("v1"), fields, MAX_LISTED, namespace=names.EVENT_NAMESPACE
+        return list(
+            ApiClient(self.connection).list_all(
+                event_resource_of("v1"), fields, MAX_LISTED, namespace=names.EVENT_NAMESPACE
+            )
         )
 
     @override

@@ -6,7 +6,8 @@ list. Objects are passed as plain JSON. :mod:`hooks.cluster.connection` sends th
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Final, Protocol, Self
@@ -78,10 +79,11 @@ class Api(TimedApi, Protocol):
         *,
         namespace: str | None = None,
         labels: str = "",
-    ) -> list[Json]:
-        """Return the objects of a kind that match the field selector ``fields`` and the selector ``labels``.
+    ) -> Iterable[Json]:
+        """Yield the objects of a kind that match the field selector ``fields`` and the selector ``labels``.
 
-        If ``most`` is given, return at most that many objects. Without ``namespace``, list all namespaces.
+        If ``most`` is given, yield at most that many objects. Without ``namespace``, list all namespaces.
+        Each page is read when the iteration reaches it, so a long list is never in memory as a whole.
         """
 
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
@@ -185,13 +187,14 @@ class ApiClient(BaseClient, Api):
         *,
         namespace: str | None = None,
         labels: str = "",
-    ) -> list[Json]:
+    ) -> Iterable[Json]:
         selectors = {"fieldSelector": fields, "labelSelector": labels}
         query = {key: value for key, value in selectors.items() if value}
         if most is not None and most < PAGE_SIZE:
             query["limit"] = str(most)
-        with self.connection.count("list", kind):
-            return list(islice(self.connection.items(kind.collection_path(namespace), query), most))
+        # The call is counted even if the caller stops early.
+        with self.connection.count("list", kind), suppress(GeneratorExit):
+            yield from islice(self.connection.items(kind.collection_path(namespace), query), most)
 
     @override
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:

@@ -44,7 +44,7 @@ class BufferedRequest:
 
     def __init__(self, data: bytearray, arrival: float) -> None:
         self.arrival = arrival
-        self._data = memoryview(data)
+        self._data = data
 
     @property
     def unread(self) -> int:
@@ -64,7 +64,8 @@ class BufferedRequest:
                 ECONNRESET, "The request is incomplete, and the server does not wait for the rest."
             )
         piece = bytes(self._data[:PARSER_READ_BYTES])
-        self._data = self._data[PARSER_READ_BYTES:]
+        # This frees the buffer while the application builds its own copy of the body.
+        del self._data[:PARSER_READ_BYTES]
         return piece
 
     def rest(self) -> bytes:

@@ -9,11 +9,10 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, TypeAlias
-
-import structlog
 
 from hooks import names
 from hooks.cluster.errors import ClusterError, MalformedObject, NotServed, OutOfTime, Refused
@@ -24,10 +23,12 @@ from hooks.history.coverage import LONG_SILENCE, MAX_LAG, last_written
 from hooks.history.retention import Retention, StoredRecord
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.reports.events import event_about, event_name
 from hooks.sync.pool_history import Clients, PoolHistory
+from hooks.telemetry.log import get_logger
 
 Connect: TypeAlias = Callable[[float], tuple[Api, HistoryApi]]
 """A function that returns API clients whose calls all end within the given number of seconds."""
@@ -56,6 +57,7 @@ class HistoryWriter:
         self._retention = retention
         self._started = self._now()
         self._syncs: deque[tuple[Observation, Sequence[Decision]]] = deque(maxlen=MAX_QUEUED_SYNCS)
+        self._queued_claims: dict[tuple[str, str], Claim] = {}
         self._is_scheduled = False
         self._lock = Lock()
         # The lock protects all following fields.
@@ -68,7 +70,15 @@ class HistoryWriter:
 
     def note_sync(self, obs: Observation, decisions: Sequence[Decision]) -> None:
         """Queue what a NodePool sync has seen and done. This method returns at once and cannot fail."""
+        if self._syncs:
+            obs = replace(obs, claims=tuple(map(self._shared, obs.claims)))
         self._syncs.append((obs, decisions))
+
+    def _shared(self, claim: Claim) -> Claim:
+        """Return one object for all queued copies of a NodeClaim, so that a backlog needs little memory."""
+        if not claim.resource_version:
+            return claim
+        return self._queued_claims.setdefault((claim.uid, claim.resource_version), claim)
 
     def schedule(self, run_in_background: Callable[[Callable[[], None]], None]) -> None:
         """Pass one round of history work to ``run_in_background``, unless a round is already waiting."""
@@ -127,6 +137,7 @@ class HistoryWriter:
                 self._changed[name] = None
                 pool.note_sync(obs)
                 pool.ledger.observe(obs, decisions)
+        self._queued_claims.clear()
 
     def _catch_up_idle_pools(self) -> None:
         """Store the periods of idle NodePools after other NodePools have changed, but never as a heartbeat.
@@ -215,7 +226,7 @@ class HistoryWriter:
                 return
             except ClusterError as error:
                 if earlier is None:
-                    log = structlog.get_logger()
+                    log = get_logger()
                     log.warning("history delayed", nodepool=key, problem=str(error))
                 return
             del self._retries[key]
@@ -239,7 +250,7 @@ class HistoryWriter:
             f" {advice}. To turn the history off, set NODEROTATION_HISTORY=false. The error"
             f" was: {error}"
         )
-        structlog.get_logger().warning("history unavailable", problem=note)
+        get_logger().warning("history unavailable", problem=note)
         name = event_name(names.HISTORY_UNAVAILABLE, now.date().isoformat())
         event = event_about(self._governed, name, names.HISTORY_UNAVAILABLE, note, now)
         with suppress(ClusterError):
@@ -252,4 +263,4 @@ def _logging_bugs(pool: str) -> Iterator[None]:
     try:
         yield
     except Exception:  # noqa: BLE001 - nothing may reach the server
-        structlog.get_logger().exception("history failed", nodepool=pool)
+        get_logger().exception("history failed", nodepool=pool)

@@ -12,12 +12,11 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import Final
 
-import structlog
-
 from hooks.drain.consequences import Verdict
 from hooks.drain.reasons import Answer, Outcome, Reason, Stage
 from hooks.drain.writes import Finding
 from hooks.lru import LRUCache
+from hooks.telemetry.log import get_logger
 
 LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
@@ -46,7 +45,7 @@ class DrainLog:
             f"{namespace}/{pod}", "", (verdict.answer, verdict.reason, warnings)
         ):
             return
-        log = structlog.get_logger()
+        log = get_logger()
         is_warning = warnings or verdict.reason is Reason.POD_NOT_READ
         write_line = log.warning if is_warning else log.info
         write_line(
@@ -65,7 +64,7 @@ class DrainLog:
     ) -> None:
         """Log that noderotation has restarted a Deployment because a client tried to evict its Pod."""
         # This line cannot repeat, because the patch that starts a rollout succeeds only once.
-        structlog.get_logger().info(
+        get_logger().info(
             "rollout started",
             deployment=deployment,
             reason=stage.value,
@@ -85,7 +84,7 @@ class DrainLog:
 
         Call this method only once for each restart, because it does not skip repeated lines.
         """
-        log = structlog.get_logger()
+        log = get_logger()
         write_line = log.warning if outcome in WARNING_OUTCOMES else log.info
         duration_field = {} if took is None else {"took": took.total_seconds()}
         write_line(
@@ -105,7 +104,7 @@ class DrainLog:
         """
         for finding in findings:
             if self._has_changed(deployment, finding.code, finding.message):
-                structlog.get_logger().warning(
+                get_logger().warning(
                     "annotation unusable",
                     deployment=deployment,
                     reason=finding.code.value,

@@ -64,7 +64,7 @@ def test_the_help_loads_none_of_them() -> None:
 @pytest.mark.parametrize(
     ("name", "unwanted"),
     [
-        ("serve", ("forecast", "simulator", "noderotation.inputs", "noderotation.output")),
+        ("serve", ("forecast", "simulator", "noderotation.inputs", "noderotation.output", "rich")),
         ("check", ("forecast.model", "simulator", "jinja2", "kubernetes")),
         ("abort", ("forecast", "simulator", "noderotation.output")),
     ],

@@ -64,7 +64,7 @@ def test_every_verb_is_counted_by_its_resource(
     assert api.get_node("node-old") is not None
     assert api.get_pod(*pod.split("/")) is not None
     assert len(api.list_pods_on("node-old")) == 2
-    assert api.list_all(PODDISRUPTIONBUDGETS) == []
+    assert list(api.list_all(PODDISRUPTIONBUDGETS)) == []
     claim = api.patch_nodeclaim("old", [])
     api.patch_node("node-old", [])
     version = claim["metadata"]["resourceVersion"]
@@ -90,9 +90,11 @@ def test_the_namespace_and_the_selectors_of_a_list_are_passed_on(
 ) -> None:
     store(server, running().live())
     (placeholder,) = api.list_all(PODS, namespace=names.NAMESPACE)
-    assert api.list_all(PODS, labels=names.SURGE_FOR) == [placeholder]
-    assert api.list_all(PODS, "spec.nodeName=node-new", labels=names.SURGE_FOR) == [placeholder]
-    assert api.list_all(PODS, "spec.nodeName=node-old", labels=names.SURGE_FOR) == []
+    assert list(api.list_all(PODS, labels=names.SURGE_FOR)) == [placeholder]
+    assert list(api.list_all(PODS, "spec.nodeName=node-new", labels=names.SURGE_FOR)) == [
+        placeholder
+    ]
+    assert list(api.list_all(PODS, "spec.nodeName=node-old", labels=names.SURGE_FOR)) == []
     assert samples(metrics, "noderotation_api_calls_total") == {("list", "pods", "ok"): 4}
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import tracemalloc
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -267,6 +268,20 @@ def test_a_sync_does_not_wait_for_history_work_that_hangs() -> None:
     released.set()
     thread.join()
     assert len(queued) == 1
+
+
+def test_a_backlog_of_syncs_keeps_few_copies_of_the_unchanged_nodeclaims() -> None:
+    retention, used = Retention(timedelta(days=1), 10), []
+    writer = HistoryWriter(lambda _: pytest.fail("no round is scheduled"), lambda: at(0), retention)
+    tracemalloc.start()
+    try:
+        for second in range(30):
+            claims = (replace(CLAIM, uid=f"uid-{n}", resource_version="7") for n in range(100))
+            writer.note_sync(seen(second, *claims), ())
+            used.append(tracemalloc.get_traced_memory()[0])
+    finally:
+        tracemalloc.stop()
+    assert used[-1] < 5 * used[0]
 
 
 def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
