@@ -6,26 +6,33 @@ control plane, and include Metacontroller's time.
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Final
 
 import pytest
 
+from benchmarks import whole_rotation
 from benchmarks.critical_path import Count, count_critical_path
 from benchmarks.runs import BUILDING, median_of_runs
 from simulator.verdict.rotations import medians, rotations
+from tests.e2e import audit
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
 from tests.e2e.programs import programs
+from tests.e2e.stages import READY_AFTER
 from tests.e2e.story import Story
 from tests.e2e.world import World
 
 BOUNDS: Final = {
-    "anchor to cordon": [Count(syncs=1, calls=6), Count(1, 9), Count(1, 9)],
-    "ready to delete": [Count(syncs=2, calls=29), Count(2, 30), Count(2, 30)],
-    "gone to next anchor": [Count(syncs=2, calls=12), Count(2, 13)],
+    "anchor to cordon": [Count(syncs=1, calls=5), Count(1, 7), Count(1, 7)],
+    "ready to delete": [Count(syncs=2, calls=25), Count(2, 25), Count(2, 25)],
+    "gone to next anchor": [Count(syncs=2, calls=12), Count(2, 12)],
 }
 """The most work in each interval, for each of three rotations. Lower a bound when you save some work."""
+
+MOST_CALLS: Final = {"reads": 89, "writes": 16}
+"""The most API calls of the hook server for a whole rotation on the embedded cluster, on average."""
 
 
 def test_no_sync_and_no_api_call_is_added_to_the_critical_path() -> None:
@@ -40,27 +47,40 @@ def test_no_sync_and_no_api_call_is_added_to_the_critical_path() -> None:
             assert 0 < count.calls <= bound.calls, name
 
 
-def our_share(nodes: int) -> float:
-    """Rotate a pool of so many nodes on a plane of its own."""
+def test_no_api_call_is_added_to_a_whole_rotation() -> None:
+    counted = whole_rotation.count_on_embedded_cluster()
+    for name, bound in MOST_CALLS.items():
+        assert 0 < counted[name] <= bound, name
+
+
+def our_share(nodes: int, *, slow_pods: bool = False) -> dict[str, float]:
+    """Rotate a pool of so many nodes on a plane of its own. Return the figures of one rotation."""
     with ControlPlane(programs()) as plane:
         installation = Installation(plane)
         installation.install()
         with installation.controller(), Recorder(plane.api) as history, installation.hooks():
             world = World(plane.api, "measured", stateful=1, stateless=nodes - 1)
             world.create()
+            if slow_pods:
+                whole_rotation.add_slow_workloads(world, READY_AFTER)
             story, originals = Story(world, history), world.claims()
             installation.govern(world.name)
+            earlier = len(audit.calls(plane.audit_log))
             story.begin()
             found = rotations(story.end(originals), world.name)
+            calls = audit.calls(plane.audit_log)[earlier:]
     assert len(found) == nodes
     print(f"\n{nodes} nodes; {medians(found).describe()}")
-    return medians(found).own
+    counted = Counter((call.verb, call.resource) for call in calls)
+    return {"seconds": medians(found).own, **whole_rotation.report(counted, nodes)}
 
 
 @pytest.mark.timeout(BUILDING)
 def test_all_nodes_are_rotated_on_a_real_control_plane(*, brief: bool) -> None:
-    """Prints the seconds, which have no bound."""
+    """Prints the seconds and the API calls, which have no bound here."""
     if brief:
         our_share(2)
     else:
-        median_of_runs(lambda: {"seconds": our_share(5)})
+        median_of_runs(lambda: our_share(5))
+        print("\nWith Pods that take time to start, which the seconds include:")
+        our_share(3, slow_pods=True)

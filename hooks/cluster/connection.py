@@ -153,11 +153,13 @@ class Connection:
             if not ask:
                 raise Conflict(refused.message) from refused
             # Find the cause by reading the object and evaluating the `test` operations here.
-            failed = failed_test(ops, self.get(path))
+            current = self.get(path)
+            failed = failed_test(ops, current)
             if failed is None:
                 raise
             raise Conflict(
-                f"the object {path} has changed: {failed['path']} is not {failed['value']!r}"
+                f"the object {path} has changed: {failed['path']} is not {failed['value']!r}",
+                current,
             ) from refused
 
     def merge(self, path: str, patch: Json) -> Json:

@@ -6,6 +6,8 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 
 from __future__ import annotations
 
+from typing import Any
+
 from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeoutError
 
 
@@ -30,6 +32,11 @@ class NotServed(ClusterError):
 
 class Conflict(ClusterError):
     """A write failed because the object had changed: HTTP 409, or a failed ``test`` in a JSON Patch."""
+
+    def __init__(self, message: str, current: dict[str, Any] | None = None) -> None:
+        super().__init__(message)
+        self.current = current
+        """The changed object, if it had to be read to recognize the conflict."""
 
 
 class AlreadyExists(Conflict):

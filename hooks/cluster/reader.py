@@ -1,13 +1,13 @@
 """Reads NodePools, Nodes, Pods and other objects from the API server into noderotation's own classes.
 
 This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
-:mod:`hooks.protocol`. It does not prefetch. Unless it is given the lists of a sync to share, it caches
+:mod:`hooks.protocol`. It does not prefetch. Unless it is given earlier reads to reuse, it caches
 nothing that can change, because the checks before a write must see the current state of the cluster.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
@@ -18,6 +18,7 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused, TooManyObjects
 from hooks.cluster.lists import ListQuery, SharedLists
+from hooks.cluster.memory import LaneReads, Patchable, Subject
 from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
@@ -83,6 +84,7 @@ class ApiReader:
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(0))
     enabled_annotation: str = ""
     shared: SharedLists | None = None
+    reads: LaneReads | None = None
 
     def briefly(self) -> ApiReader:
         """Return a copy of this reader whose API calls must all finish within two seconds from now."""
@@ -90,26 +92,42 @@ class ApiReader:
 
     def pool(self, name: str) -> Pool | None:
         """Read the named NodePool from the API server. Return None if it does not exist."""
-        return parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
+        return self._read(
+            Subject.POOL,
+            name,
+            lambda: parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name)),
+        )
 
     def claim(self, name: str) -> Claim | None:
         """Read the named NodeClaim from the API server. Return None if it does not exist."""
-        return parse_optional(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
+        found = self._read(
+            Subject.CLAIM, name, lambda: patchable_claim(name, self.api.get_nodeclaim(name))
+        )
+        return None if found is None else found.value
 
     def node(self, name: str) -> Node | None:
         """Read the named Node from the API server. Return None if it does not exist."""
-        return parse_optional(parse_node, f"Node {name}", self.api.get_node(name))
+        found = self._read(
+            Subject.NODE, name, lambda: patchable_node(name, self.api.get_node(name))
+        )
+        return None if found is None else found.value
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are bound to the named Node."""
-        return tuple(
-            parse_api_object(parse_pod_leniently, f"a Pod on Node {node}", pod)
-            for pod in self.api.list_pods_on(node)
+        parse = partial(parse_api_object, parse_pod_leniently, f"a Pod on Node {node}")
+        return self._read(
+            Subject.PODS_ON_NODE, node, lambda: tuple(map(parse, self.api.list_pods_on(node)))
         )
 
     def placeholder(self, name: str) -> Pod | None:
         """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
-        return parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
+        return self._read(
+            Subject.PLACEHOLDER,
+            name,
+            lambda: parse_optional(
+                parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name)
+            ),
+        )
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
@@ -153,8 +171,12 @@ class ApiReader:
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
         resource = _CONTROLLERS.get(kind)
-        obj = None if resource is None else self.api.get_one(resource, name, namespace)
-        return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
+
+        def fetch() -> Controller | None:
+            obj = None if resource is None else self.api.get_one(resource, name, namespace)
+            return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
+
+        return self._read(Subject.CONTROLLER, f"{kind}/{namespace}/{name}", fetch)
 
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
@@ -164,13 +186,19 @@ class ApiReader:
         Raise ListTooLongError if there are ``most`` or more.
         """
         query = ListQuery(resources.PODS, most, namespace, UNFINISHED, format_selector(selector))
-        pods = self._list(parse_pod_leniently, "a Pod", query)
+        pods = self._read(
+            Subject.SELECTED_PODS, query, lambda: self._list(parse_pod_leniently, "a Pod", query)
+        )
         return tuple(pod for pod in pods if matches(selector, pod.labels))
 
     def daemon_set(self, namespace: str, name: str) -> Pod | None:
         """Return the Pod that the named DaemonSet would create, or None if the DaemonSet does not exist."""
-        obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
-        return parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
+
+        def fetch() -> Pod | None:
+            obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
+            return parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
+
+        return self._read(Subject.DAEMON_SET, f"{namespace}/{name}", fetch)
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
@@ -265,6 +293,9 @@ class ApiReader:
         obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
         return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
 
+    def _read(self, subject: Subject, name: Hashable, fetch: Callable[[], Value]) -> Value:
+        return fetch() if self.reads is None else self.reads.read((subject, name), fetch)
+
     def _list(
         self, parse: Callable[[Json], Value], what: str, query: ListQuery
     ) -> tuple[Value, ...]:
@@ -292,6 +323,28 @@ class ApiReader:
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return _if_allowed(lambda: self.api.get_one(kind, name, namespace))
+
+
+def patchable_claim(name: str, obj: Json | None) -> Patchable[Claim] | None:
+    """Parse a NodeClaim that the API server has returned. Return None if there is none."""
+    return _patchable(parse_nodeclaim, f"NodeClaim {name}", obj)
+
+
+def patchable_node(name: str, obj: Json | None) -> Patchable[Node] | None:
+    """Parse a Node that the API server has returned. Return None if there is none."""
+    return _patchable(parse_node, f"Node {name}", obj)
+
+
+def _patchable(
+    parse: Callable[[Json], Value], what: str, obj: Json | None
+) -> Patchable[Value] | None:
+    if obj is None:
+        return None
+    value = parse_api_object(parse, what, obj)
+    # The status and the managed fields are most of an object, and no patch needs them.
+    return Patchable(
+        value, {"metadata": {**obj["metadata"], "managedFields": None}, "spec": obj.get("spec")}
+    )
 
 
 def _if_allowed(read: Callable[[], Value]) -> Value | None:

@@ -20,7 +20,7 @@ from typing import Final
 from hooks.cluster.apply import Applier
 from hooks.cluster.errors import OutOfTime, Unavailable
 from hooks.cluster.events import EVENT_RETRY_SYNCS, EventCache, EventRecorder
-from hooks.cluster.lists import SharedLists
+from hooks.cluster.memory import Copies, ReadMemory
 from hooks.cluster.reader import ApiReader, VolumeCache
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
@@ -28,17 +28,16 @@ from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.context import placeholder_of, stop
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import RefusedWrite
-from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.selection.select import MEMORY
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
 from hooks.rotation.steps.refusal import is_essential, respond_to_refusals
 from hooks.settings import Settings
+from hooks.sync.deciding import Decider
 from hooks.sync.observe import observe
 from hooks.sync.superseded import SupersededRequests
 from hooks.telemetry.log import LOG_CACHE_SIZE, SyncLog
@@ -49,6 +48,7 @@ MAX_DELETE_DECISIONS: Final = 10
 
 The other lanes lose no time: the response causes the next sync, and a sync deletes only one node anyway.
 """
+_MAX_POOLS_WITH_COPIES: Final = 100
 
 
 class ExaminedCache:
@@ -100,6 +100,8 @@ class NodePoolSync:
     examined: ExaminedCache = field(default_factory=ExaminedCache)
     superseded: SupersededRequests = field(default_factory=SupersededRequests)
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(LOG_CACHE_SIZE))
+    copies: LRUCache[str, Copies] = field(default_factory=lambda: LRUCache(_MAX_POOLS_WITH_COPIES))
+    """What the recent syncs of each NodePool have read, by the NodePool's UID."""
     # The key is the NodePool's UID and the lane number. The value is the last time that the placeholder
     # Pod either existed or was not requested.
     placeholder_not_missing_at: LRUCache[tuple[str, int], datetime] = field(
@@ -122,20 +124,25 @@ class NodePoolSync:
         try:
             if self.superseded.is_superseded(obs.pool, api):
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
-            decisions = self._sync_lanes(lanes, api, request_id)
+            memory = ReadMemory(obs, self.copies.get(obs.pool.uid) or {})
+            # A sync that fails leaves no copies behind.
+            self.copies.discard(obs.pool.uid)
+            decisions = self._sync_lanes(lanes, api, request_id, Decider(memory))
+            if copies := memory.for_next_sync():
+                self.copies.put(obs.pool.uid, copies)
         finally:
             self.on_sync(obs, decisions)
         self.superseded.remember(obs.pool, decisions)
         return render(*decisions)
 
     def _sync_lanes(
-        self, lanes: Sequence[Observation], api: Api, request_id: str
+        self, lanes: Sequence[Observation], api: Api, request_id: str, decider: Decider
     ) -> list[Decision]:
         """Advance each rotation of a NodePool in turn, and return one decision for each."""
-        decisions, all_lanes_synced, shared = list[Decision](), True, SharedLists()
+        decisions, all_lanes_synced = list[Decision](), True
         for lane in lanes:
             try:
-                decisions.append(self._sync_lane(lane, api, request_id, shared))
+                decisions.append(self._sync_lane(lane, api, request_id, decider))
             except (OutOfTime, Unavailable):
                 # All lanes share one deadline. The decisions of earlier lanes must still reach
                 # Metacontroller, so only fail the sync if there are none.
@@ -155,19 +162,19 @@ class NodePoolSync:
         return decisions
 
     def _sync_lane(
-        self, lane_obs: Observation, api: Api, request_id: str, shared: SharedLists
+        self, lane_obs: Observation, api: Api, request_id: str, decider: Decider
     ) -> Decision:
         """Advance the rotation of one node, and cache what later syncs need, such as skipped NodeClaims."""
         lane_key = (lane_obs.pool.uid, lane_obs.lane_number)
         obs = replace(lane_obs, none_missing_at=self.placeholder_not_missing_at.get(lane_key))
-        decision = self.decide_and_apply(obs, api, request_id, shared)
+        decision = self.decide_and_apply(obs, api, request_id, decider)
         self.examined.remember(decision.examined, obs.now)
         if placeholder_of(obs) is not None or decision.placeholder is None:
             self.placeholder_not_missing_at.put(lane_key, obs.now)
         return decision
 
     def decide_and_apply(
-        self, obs: Observation, api: Api, request_id: str, shared: SharedLists
+        self, obs: Observation, api: Api, request_id: str, decider: Decider
     ) -> Decision:
         """Decide what the rotation of one node needs next, such as deleting the old NodeClaim, and do it.
 
@@ -179,25 +186,26 @@ class NodePoolSync:
         reader = ApiReader(
             api, self.settings.namespace, self.volumes, self.settings.enabled_annotation
         )
-        # Only the decision shares lists with other lanes. The guards of the writes use `reader`. A lane
-        # that is about to delete its node also runs the delete guard while it decides, so it shares nothing.
-        lists = SharedLists() if _is_about_to_delete(obs) else shared
-        decision = decide(obs, replace(reader, shared=lists))
-        decision = replace(decision, reports=decision.reports + lists.take_log_lines())
-        shared.forget_before(decision.writes)
-        outcome, refused = self._apply(obs, decision, api, reader, request_id)
+        # Only the decision reuses earlier reads. The guards of the writes use `reader` itself.
+        decision = decider.decide(obs, reader)
+        outcome, refused = self._apply(obs, decision, reader, decider.memory, request_id)
         if not refused:
             return outcome
         # Any write of this second decision that is refused too is left to the next sync's cleanup.
         response = respond_to_refusals(obs, reader, outcome, refused)
-        return self._apply(obs, response, api, reader, request_id)[0]
+        return self._apply(obs, response, reader, decider.memory, request_id)[0]
 
     def _apply(
-        self, obs: Observation, decision: Decision, api: Api, reader: ApiReader, request_id: str
+        self,
+        obs: Observation,
+        decision: Decision,
+        reader: ApiReader,
+        memory: ReadMemory,
+        request_id: str,
     ) -> tuple[Decision, list[RefusedWrite]]:
         """Send and report the writes of ``decision``. Return what to respond, and the refused writes."""
-        recorder = EventRecorder(api, self.events)
-        applier, applied = Applier(api, reader, recorder), False
+        recorder = EventRecorder(reader.api, self.events)
+        applier, applied = Applier(reader.api, reader, recorder, memory), False
         try:
             refusal = applier.apply(decision.writes, partial(is_essential, decision))
             if refusal is None:
@@ -218,17 +226,6 @@ class NodePoolSync:
 def _has_decided_enough(decisions: Sequence[Decision]) -> bool:
     """Return whether so many lanes have decided to delete their nodes that the others should wait."""
     return sum(each.step is Step.DECIDE_DELETE for each in decisions) >= MAX_DELETE_DECISIONS
-
-
-def _is_about_to_delete(obs: Observation) -> bool:
-    """Return whether the lane has decided to delete its old NodeClaim, and has not deleted it yet."""
-    lane = obs.lane
-    return lane.anchor is not None and any(
-        claim.name == lane.anchor
-        and not claim.deleting
-        and (lane.delete_decided or claim.state is ClaimState.DRAINING)
-        for claim in obs.claims
-    )
 
 
 def to_seconds(span: timedelta) -> float | int:

@@ -163,8 +163,9 @@ def test_patches(server: StandIn, verbs: ApiClient) -> None:
     assert server.writes() == [("PATCH", f"{CLAIMS}/api-1"), ("PATCH", f"{NODES}/n1")]
     with pytest.raises(Conflict):
         verbs.patch_nodeclaim("api-1", ops)
-    with pytest.raises(Conflict):
+    with pytest.raises(Conflict) as conflict:
         verbs.patch_node("n1", ops)
+    assert conflict.value.current == verbs.get_node("n1")
     for gone in ("gone", "", "..", "a/b"):
         with pytest.raises(NotFound):
             verbs.patch_node(gone, ops)

@@ -128,7 +128,7 @@ class Live:
         try:
             changed: Json = jsonpatch.apply_patch(current, list(ops))
         except jsonpatch.JsonPatchException as error:
-            raise Conflict(str(error)) from error
+            raise Conflict(str(error), copied(current)) from error
         self.objects[kind][name] = changed
         self.touch(changed)
         self.writes.append({"patch": f"{kind}/{name}", "ops": list(ops)})

@@ -27,6 +27,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.workloads import workloads_of
 from hooks.sync import nodepool
+from hooks.sync.deciding import Decider
 from simulator.cluster.controller import Pace
 from tests.scenarios.apps import budget_over
 from tests.scenarios.hard_pools import Pools
@@ -60,11 +61,11 @@ class Case:
         class Hook(Watched):
             @override
             def decide_and_apply(
-                self, obs: Observation, api: Api, request_id: str, shared: SharedLists
+                self, obs: Observation, api: Api, request_id: str, decider: Decider
             ) -> Decision:
-                case.shared = shared
+                case.shared = decider.shared
                 before()
-                return super().decide_and_apply(obs, api, request_id, shared)
+                return super().decide_and_apply(obs, api, request_id, decider)
 
         now = datetime.fromisoformat(self.fixture.now)
         hook = Hook(settings_from(self.fixture.settings), self.live.within, lambda: now)

@@ -1,0 +1,86 @@
+"""Counts the hook server's API calls during whole rotations, including the history and all waits."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from dataclasses import replace
+from types import MappingProxyType
+from typing import Final
+
+from structlog.testing import capture_logs
+from typing_extensions import override
+
+from hooks.cluster import transport
+from simulator.cluster.controllers.kubelets import READY_AFTER
+from simulator.verdict.queries import is_ready
+from tests.e2e.audit import WRITES
+from tests.scenarios.driver import begin
+from tests.scenarios.embedded_machines import PACE
+from tests.scenarios.manifests import Shape, lodgers
+from tests.scenarios.policies import policy
+from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
+
+_PATH: Final = re.compile(r"/v1\w*/(?:namespaces/[^/]+/)?(?P<resource>\w+)(?P<name>/)?")
+
+
+def add_slow_workloads(world: World, ready_after: str) -> None:
+    """Add a DaemonSet and two Deployments, each with a Pod for every node that is Ready after 15 seconds.
+
+    ``ready_after`` is the annotation in which the cluster's kubelets expect that time.
+    """
+    replicas = {"agent": None, "cart": world.size, "shop": world.size}
+    for name, count in replicas.items():
+        workload = lodgers(world.name, name, "100m", count)
+        workload["spec"]["template"]["metadata"]["annotations"] = {ready_after: "15s"}
+        world.api.apply_objects(workload)
+
+    def are_ready() -> bool:
+        pods = world.api.find("Pod", labelSelector=f"pool={world.name},app")
+        return sum(map(is_ready, pods)) >= len(replicas) * world.size
+
+    world.place.wait_until("the slow Pods are Ready", are_ready)
+
+
+def report(calls: Counter[tuple[str, str]], rotations: int) -> dict[str, float]:
+    """Print the calls of an average rotation by verb and resource, and return its reads and writes."""
+    writes = sum(count for (verb, _), count in calls.items() if verb in WRITES)
+    totals = {"reads": (calls.total() - writes) / rotations, "writes": writes / rotations}
+    print(f"\n{totals['reads']:.1f} reads and {totals['writes']:.1f} writes in each rotation:")
+    for (verb, resource), count in calls.most_common():
+        print(f"{count / rotations:6.1f} {verb} {resource}")
+    return totals
+
+
+class _CountingStage(DirectStage):
+    settings = MappingProxyType({"NODEROTATION_HISTORY": "true"})
+
+    def __init__(self) -> None:
+        super().__init__("measured", pace=replace(PACE, spread=0))
+        self.counted = Counter[tuple[str, str]]()
+
+    @override
+    def call_api(self, request: transport.Request) -> transport.Response:
+        if path := _PATH.search(request.url):
+            verbs = {"GET": "get" if path["name"] else "list", "POST": "create"}
+            self.counted[verbs.get(request.method, request.method.lower()), path["resource"]] += 1
+        return super().call_api(request)
+
+
+def count_on_embedded_cluster() -> dict[str, float]:
+    """Rotate three nodes under a policy with default settings. Return the reads and writes of a rotation."""
+    with capture_logs(), _CountingStage() as stage:
+        driver = begin(stage, Shape(stateful=1, stateless=2))
+        add_slow_workloads(driver.world, READY_AFTER)
+        # Nodes that are due have run their Pods for longer than the canary soak.
+        stage.pause(3600)
+        defaults = policy(driver.pool)
+        del defaults["spec"]["surge"], defaults["spec"]["safety"]
+        stage.api.apply_objects(defaults)
+        stage.pause(5)
+        stage.counted.clear()
+        driver.ask()
+        stage.pause(1800)
+        driver.finish()
+        return report(stage.counted, len(driver.rotations()))

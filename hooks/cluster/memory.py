@@ -1,0 +1,191 @@
+"""Remembers what the syncs of a NodePool have read, so that a rotation that only waits reads little.
+
+Every copy came from the API server. A request can only select among the copies, and never adds one. A copy
+from an earlier sync may be outdated, so it has only two uses:
+
+- A tentative decision, which :mod:`hooks.sync.deciding` makes again from live reads unless it is harmless.
+- The first try of a patch, which the API server rejects unless the copy's resourceVersion is current.
+
+The guards before a delete never use a copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from datetime import datetime, timedelta
+from enum import Enum, auto
+from typing import Any, Final, Generic, TypeAlias, TypeVar, cast
+
+from hooks.cluster.responses import Json
+from hooks.lazy import lazy
+from hooks.rotation.health.controllers import MAX_COUNTED_PODS
+from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, POLL_DELAY, SHORT_RESYNC_DELAY
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Controller
+from hooks.values import value_class
+
+Value = TypeVar("Value")
+
+MAX_AGE: Final = DEFAULT_RESYNC_DELAY
+"""How long a copy is kept. This also limits the wait if Metacontroller's cache has missed a change."""
+MAX_OBJECTS: Final = 1000
+"""The most objects that one sync of a NodePool leaves for the next."""
+_SETTLING_TIME: Final = timedelta(seconds=1)
+
+
+class Subject(Enum):
+    """What was read."""
+
+    POOL = auto()
+    CLAIM = auto()
+    NODE = auto()
+    PLACEHOLDER = auto()
+    PODS_ON_NODE = auto()
+    SELECTED_PODS = auto()
+    CONTROLLER = auto()
+    DAEMON_SET = auto()
+
+
+class Trust(Enum):
+    """Which copies from earlier syncs a decision uses."""
+
+    NONE = auto()
+    CONFIRMED = auto()
+    """Those that match the request. A change to one of these objects causes another sync."""
+    RECENT = auto()
+    """Also the recent copies of things that the request does not contain."""
+
+
+@value_class
+class Patchable(Generic[Value]):
+    """A parsed Node or NodeClaim, with the part of its JSON from which a patch is built."""
+
+    value: Value
+    json: Json
+
+
+@value_class
+class Copy:
+    """The result of one read. Lists are tuples of Pods."""
+
+    result: Any
+    read_at: datetime
+    unchanged_since: datetime
+
+
+Key: TypeAlias = tuple[Subject, Hashable]
+Copies: TypeAlias = dict[Key, Copy]
+
+
+class ReadMemory:
+    """The copies that one sync has inherited from the previous sync of its NodePool, and its own."""
+
+    def __init__(self, obs: Observation, inherited: Copies) -> None:
+        self._obs = obs
+        self._copies = {
+            key: copy for key, copy in inherited.items() if ZERO <= obs.now - copy.read_at < MAX_AGE
+        }
+
+    def keep(self, key: Key, result: object) -> None:
+        """Replace the copy with what the API server has just returned. None means that the object is gone."""
+        now, earlier = self._obs.now, self._copies.pop(key, None)
+        # The NodePool is read only to find out whether the request is outdated.
+        if result is not None and key[0] is not Subject.POOL:
+            since = earlier.unchanged_since if earlier and earlier.result == result else now
+            self._copies[key] = Copy(result, now, since)
+
+    def for_decision(self, key: Key, trust: Trust) -> tuple[Any, datetime | None]:
+        """Return a trusted copy or None. If the request cannot confirm the copy, also return its expiry."""
+        copy = self._copies.get(key)
+        if copy is None or trust is Trust.NONE:
+            return None, None
+        if self._belongs_in_request(key, copy):
+            return copy.result if self._matches_request(key, copy) else None, None
+        expiry = self._expiry(key, copy)
+        if trust is Trust.RECENT and self._obs.now < expiry:
+            return copy.result, expiry
+        return None, None
+
+    def for_patch(self, key: Key) -> Patchable[Any] | None:
+        """Return the copy of a Node or NodeClaim, unless it is likely to be outdated."""
+        copy = self._copies.get(key)
+        if copy and (copy.read_at == self._obs.now or self.for_decision(key, Trust.RECENT)[0]):
+            return cast("Patchable[Any]", copy.result)
+        return None
+
+    def for_next_sync(self) -> Copies:
+        """Return the copies. If they have too many objects, the oldest are left out."""
+        copies, size = dict(self._copies), sum(map(_size, self._copies.values()))
+        while size > MAX_OBJECTS:
+            size -= _size(copies.pop(next(iter(copies))))
+        return copies
+
+    def _belongs_in_request(self, key: Key, copy: Copy) -> bool:
+        if key[0] is Subject.NODE:
+            node: Node = copy.result.value
+            return key in self._shown or node.marked or node.closed
+        return key[0] in {Subject.CLAIM, Subject.PLACEHOLDER}
+
+    def _matches_request(self, key: Key, copy: Copy) -> bool:
+        result = copy.result
+        version: object = result.value.resource_version if isinstance(result, Patchable) else result
+        return self._shown.get(key) == version
+
+    def _expiry(self, key: Key, copy: Copy) -> datetime:
+        period = POLL_DELAY
+        if self._is_polled(key, copy):
+            # Pods that have just changed may be Ready in a moment, so every sync looks at them.
+            if copy.read_at - copy.unchanged_since < _SETTLING_TIME:
+                return copy.read_at
+            period = SHORT_RESYNC_DELAY
+        # Each expiry causes a sync, so all copies expire together, at multiples of their period.
+        return copy.read_at + period - (copy.read_at - ALWAYS) % period
+
+    def _is_polled(self, key: Key, copy: Copy) -> bool:
+        """Return whether a rotation may be waiting for this result to change."""
+        subject, name = key
+        if subject is Subject.PODS_ON_NODE:
+            return not any(node.name == name and node.unschedulable for node in self._obs.nodes)
+        if subject is Subject.SELECTED_PODS:
+            return not copy.result or any(pod.deleting or not pod.ready for pod in copy.result)
+        # The status of a large workload is polled in place of its Pods.
+        return isinstance(copy.result, Controller) and copy.result.wanted > MAX_COUNTED_PODS
+
+    @lazy
+    def _shown(self) -> dict[Key, object]:
+        """The version of each object in the request. A parsed Pod has none, and stands for itself."""
+        obs = self._obs
+        return {
+            **{(Subject.CLAIM, claim.name): claim.resource_version for claim in obs.claims},
+            **{(Subject.NODE, node.name): node.resource_version for node in obs.nodes},
+            **{(Subject.PLACEHOLDER, pod.name): pod for pod in obs.placeholders},
+        }
+
+
+def _size(copy: Copy) -> int:
+    return max(len(copy.result), 1) if isinstance(copy.result, tuple) else 1
+
+
+class LaneReads:
+    """Answers the reads of one lane's decision, and notes whether a copy has answered any of them."""
+
+    def __init__(self, memory: ReadMemory, trust: Trust) -> None:
+        self._memory = memory
+        self._live: dict[Key, Any] = {}
+        self.trust = trust
+        self.has_used_copies = False
+        self.expiry = NEVER
+        """When the first of the copies that were used must be read again."""
+
+    def read(self, key: Key, fetch: Callable[[], Value]) -> Value:
+        """Return what this lane has already read, or else a trusted copy, or else the result of ``fetch``."""
+        if key not in self._live:
+            copy, expiry = self._memory.for_decision(key, self.trust)
+            if copy is not None:
+                self.has_used_copies, self.expiry = True, min(self.expiry, expiry or NEVER)
+                return cast("Value", copy)
+            self._live[key] = fetch()
+            self._memory.keep(key, self._live[key])
+        return cast("Value", self._live[key])
