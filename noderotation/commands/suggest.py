@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import click
 
 from forecast.suggest.needs import Request
-from forecast.suggest.suggestion import suggest
+from forecast.suggest.suggestion import Suggestion, suggest
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
 from noderotation.console import to_json
@@ -18,7 +18,9 @@ from noderotation.flags.shared import grouped, output_flag, source_flags
 from noderotation.flags.values import SECOND, duration_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
+from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.output.suggest.render import (
+    brief_text,
     details_text,
     policies_yaml,
     suggestion_json,
@@ -91,16 +93,21 @@ def command(*, source: Source, request: Request, output: str) -> None:
         click.echo(verdict_text(result))
         click.echo("# Omit `--output cost` to see the policies and the required changes.")
     else:
-        parts = [
-            (verdict_text(result), True),
-            (details_text(result), True),
-            (policies_yaml(result), False),
-        ]
-        # In a terminal, the rest would push the verdict off the screen.
-        for text, is_summary in reversed(parts) if sys.stderr.isatty() else parts:
-            click.echo(text, err=is_summary, nl=bool(text))
+        _print_policies(result)
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _print_policies(result: Suggestion) -> None:
+    """Print the policies and their summary, which is shortened if both would overflow the terminal."""
+    policies = (policies_yaml(result), False)
+    parts = [(verdict_text(result), True), (details_text(result), True), policies]
+    is_long = sum(len(text.splitlines()) for text, _ in parts) > SCREEN_HEIGHT
+    if is_long and sys.stdout.isatty() and sys.stderr.isatty():
+        parts = [(brief_text(result), True), policies]
+    # In a terminal, the rest would push the verdict off the screen.
+    for text, is_summary in reversed(parts) if sys.stderr.isatty() else parts:
+        click.echo(text, err=is_summary, nl=bool(text))
 
 
 def _check_pools(request: Request, pools: Sequence[str]) -> None:

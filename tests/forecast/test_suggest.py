@@ -31,7 +31,6 @@ from tests.forecast.dumps import (
 )
 from tests.forecast.large_fleet import large_fleet
 from tests.forecast.test_safety import job_pod
-from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.support.mergepatch import merged
 from tests.support.sizes import sized
 
@@ -292,14 +291,26 @@ def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.Mon
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
 
 
-TOO_LONG = KnownFailure("the cost and the causes do not fit beside the policies", r"3\d lines")
+@pytest.fixture
+def terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
 
 
 @pytest.mark.slow
-@TOO_LONG.xfail
+@pytest.mark.usefixtures("terminal")
 def test_a_large_fleet_fits_on_one_screen() -> None:
-    lines = len(run("suggest", *large_fleet()).output.splitlines())
-    assert_no_problems([f"{lines} lines"] if lines > 24 else [])
+    done = run("suggest", *large_fleet())
+    assert len(done.output.splitlines()) <= 24, done.output
+    said = done.stderr.replace("\n#  ", "")
+    assert said.startswith("# With these policies, 2 nodes will expire")
+    for part in (
+        "force-delete",
+        "Nodes replaced 310 -> ",
+        "evictions",
+        "node-hours",
+        "> policies.yaml",
+    ):
+        assert part in said
 
 
 def test_the_cost_can_be_printed_alone() -> None:
@@ -309,10 +320,15 @@ def test_the_cost_can_be_printed_alone() -> None:
     assert ("Nodes replaced" in "".join(cost), "Omit" in hint) == (True, True)
 
 
-def test_a_terminal_ends_with_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
+@pytest.mark.usefixtures("terminal")
+def test_a_terminal_ends_with_the_verdict() -> None:
     said = example().output
     assert said.index("kind:") < said.index("# Required") < said.index("# With these policies")
+
+
+@pytest.mark.usefixtures("terminal")
+def test_a_short_answer_keeps_its_table_in_a_terminal() -> None:
+    assert "BENEFIT AND COST" in run("suggest", pool(), *nodes(2, "100h")).stderr
 
 
 def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:

@@ -9,6 +9,7 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.policy_changes import DEFAULT_WINDOW
 from forecast.suggest.drafts import Draft
+from forecast.suggest.pool_changes import PoolChange
 from forecast.suggest.problems import MORE_HOURS, Problem
 from forecast.suggest.suggestion import Suggestion, named_pools
 from forecast.suggest.tuning import SLOWDOWN
@@ -45,6 +46,9 @@ _GISTS: Final[Mapping[str, str]] = {
 }
 """The meaning of the findings whose own message does not begin with it."""
 _BENEFITS_SHOWN: Final = 2
+_WHOLE_SUMMARY: Final = (
+    "Add `> policies.yaml` to see the benefits, any nodes at risk, and more advice."
+)
 
 
 def policies_yaml(suggestion: Suggestion) -> str:
@@ -95,29 +99,51 @@ def verdict_text(suggestion: Suggestion) -> str:
 
 def details_text(suggestion: Suggestion) -> str:
     """Return the changes to policies and NodePools, and the unsolved problems, as YAML comments."""
+    return "\n".join(_detail_lines(suggestion, suggestion.changes, _describe_unsolved(suggestion)))
+
+
+def brief_text(suggestion: Suggestion) -> str:
+    """Return a summary that omits the benefits, the optional changes and the causes of unsolved problems."""
+    required = [change for change in suggestion.changes if change.required]
+    costs = "; ".join(
+        f"{row.label} {row.alone} -> {row.planned}"
+        for row in measure_rows(suggestion.comparison)
+        if row.is_cost and row.change
+    )
+    span = format_human_duration(suggestion.compared_span)
+    texts = (_verdict(suggestion), costs and f"Cost in {span}: {costs}.", _WHOLE_SUMMARY)
+    closing = (line for text in texts if text for line in _comment(text))
+    return "\n".join((*_detail_lines(suggestion, required, ()), *closing))
+
+
+def _detail_lines(
+    suggestion: Suggestion, changes: Sequence[PoolChange], unsolved: Sequence[str]
+) -> list[str]:
     decisions = (
         *_describe_left_out(suggestion),
         *_describe_edits(suggestion),
         *suggestion.drift,
     )
     lines = [line for text in decisions for line in _comment(text)]
-    for change in suggestion.changes:
+    for change in changes:
         need = "Required" if change.required else "Optional"
         effect = ". The existing nodes then become Drifted" if change.drifts else ""
         warning = f" ({change.fixes})" if change.fixes else ""
         heading = _comment(f"{need}: Run this {change.purpose}{warning}{effect}:")
         lines += [] if heading[0] in lines else heading
         lines.append(f"#   {printable(change.command)}")
+    texts = (*unsolved, *_describe_findings(suggestion), *suggestion.notes)
+    return lines + [line for text in texts for line in _comment(text)]
+
+
+def _describe_unsolved(suggestion: Suggestion) -> list[str]:
     alike = defaultdict(list)
     for problem in (each for each in suggestion.problems if each.nodes):
         alike[problem.outcome, problem.code].append(problem)
     texts = [_describe_nodes(suggestion, problems) for problems in alike.values()]
     if any(each.advice == MORE_HOURS and each.outcome != "forced" for each in suggestion.problems):
         texts.append(MORE_HOURS)
-    texts += _describe_findings(suggestion)
-    return "\n".join(
-        lines + [line for text in (*texts, *suggestion.notes) for line in _comment(text)]
-    )
+    return texts
 
 
 def _comment(text: str) -> list[str]:
