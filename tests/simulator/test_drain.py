@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from random import Random
 
 import pytest
@@ -12,15 +13,10 @@ from simulator.cluster.objects import name_of
 from simulator.cluster.store.kinds import DEPLOYMENTS
 from simulator.verdict.queries import is_leaving, is_ready
 from tests.simulator.drains import NEW, OLD, SHOP, SPARE, TILL, Shop
-from tests.support.known_failures import KnownFailure, assert_no_problems
 
 DENIED, DONE = 429, 201
 GAP = ["ready_pod_remains", "ready_endpoint_remains"]
 ROLLED = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]
-REVERTED = KnownFailure(
-    "the revert makes the old Pod the current one again, and a second rollout for it could be a loop",
-    " and ".join(GAP) + "$",
-)
 
 
 def test_the_only_pod_goes_after_its_successor_is_ready() -> None:
@@ -111,16 +107,38 @@ def test_the_successor_is_not_evicted_while_both_are_ready() -> None:
         assert shop.pod()["spec"]["nodeName"] not in {OLD, successor["spec"]["nodeName"]}
 
 
-@REVERTED.xfail
-def test_gitops_that_takes_the_restart_back_causes_no_loop_and_no_gap() -> None:
+def seconds_without_a_ready_pod(shop: Shop) -> int:
+    """Let the drain finish, and return for how long the shop was down."""
+    down = 0
+    for _ in range(180):
+        down += not any(is_ready(pod) and not is_leaving(pod) for pod in shop.pods())
+        shop.wait(1)
+    assert shop.pod()["spec"]["nodeName"] == NEW
+    return down
+
+
+def test_an_early_gitops_revert_is_reported_and_costs_no_more_than_a_plain_eviction() -> None:
+    """The revert removes the new Pod. Only a second rollout could bring one, and a Pod gets only one."""
+    with Shop(registered=False) as plain:
+        plain.drain(OLD)
+        usual = seconds_without_a_ready_pod(plain)
     with Shop() as shop:
         shop.drain(OLD)
         shop.wait(8)
         shop.revert_restart()
-        shop.wait(180)
+        assert seconds_without_a_ready_pod(shop) <= usual
         assert shop.statuses == [DENIED, DENIED, DONE]
-        assert shop.pod()["spec"]["nodeName"] == NEW
-        assert_no_problems([" and ".join(shop.broken)] if shop.broken else [])
+        assert shop.told == [names.DRAIN_TRIGGERED, names.DRAIN_REVERTED]
+        assert set(shop.broken) <= set(GAP)
+
+
+def test_a_gitops_revert_after_the_new_pod_is_ready_causes_no_loop_and_no_gap() -> None:
+    with Shop() as shop:
+        shop.drain(OLD)
+        assert shop.cluster.run(lambda: sum(map(is_ready, shop.pods())) == 2, timedelta(minutes=2))
+        shop.wait(1)
+        shop.revert_restart()
+        assert (seconds_without_a_ready_pod(shop), shop.broken, shop.told) == (0, [], ROLLED)
 
 
 def test_an_autoscaler_that_goes_to_two_and_back() -> None:
