@@ -73,7 +73,10 @@ def is_same_version(old: Obj | None, new: Obj | None) -> bool:
 def controller_ref(obj: Obj) -> Obj | None:
     """Return the owner reference that says ``controller: true``, if any."""
     references: list[Obj] = metadata_of(obj).get("ownerReferences") or []
-    return next((ref for ref in references if ref.get("controller") is True), None)
+    for reference in references:
+        if reference.get("controller") is True:
+            return reference
+    return None
 
 
 def group_of(api_version: str) -> str:

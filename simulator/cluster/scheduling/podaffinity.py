@@ -48,9 +48,12 @@ class AffinityTerm:
 
 def affinity_terms(pod: Obj, kind: str) -> tuple[AffinityTerm, ...]:
     """Return the required terms of ``podAffinity`` or ``podAntiAffinity``."""
+    return tuple(_term(term, pod) for term in _required(pod, kind))
+
+
+def _required(pod: Obj, kind: str) -> list[Obj]:
     affinity: Obj = (pod.get("spec") or {}).get("affinity") or {}
-    terms: list[Obj] = (affinity.get(kind) or {}).get(_REQUIRED) or []
-    return tuple(_term(term, pod) for term in terms)
+    return (affinity.get(kind) or {}).get(_REQUIRED) or []
 
 
 class PodAffinity:
@@ -81,11 +84,15 @@ class PodAffinity:
     def _count(self, pod: Obj, other: Obj, place: Place, snapshot: Snapshot) -> None:
         if self._wanted and all(term.means(other, snapshot) for term in self._wanted):
             self._near.update(_pairs(self._wanted, place.labels))
-        bad = [term for term in self._shunned if term.means(other, snapshot)]
-        self._bad.update(_pairs(bad, place.labels))
-        theirs = affinity_terms(other, "podAntiAffinity")
-        hostile = [term for term in theirs if term.means(pod, snapshot)]
-        self._others.update(_pairs(hostile, place.labels))
+        for term in self._shunned:
+            if term.means(other, snapshot):
+                self._bad.update(_pairs((term,), place.labels))
+        labels = labels_of(pod).items()
+        for theirs in _required(other, "podAntiAffinity"):
+            # Most terms are about another workload, which shows without parsing them.
+            wanted = (theirs.get("labelSelector") or {}).get("matchLabels") or {}
+            if wanted.items() <= labels and (term := _term(theirs, other)).means(pod, snapshot):
+                self._others.update(_pairs((term,), place.labels))
 
     def _has_company(self, labels: Mapping[str, str]) -> bool:
         if any(term.topology_key not in labels for term in self._wanted):
@@ -97,7 +104,7 @@ class PodAffinity:
 
 
 def _pairs(
-    terms: tuple[AffinityTerm, ...] | list[AffinityTerm], labels: Mapping[str, str]
+    terms: tuple[AffinityTerm, ...], labels: Mapping[str, str]
 ) -> list[tuple[str, str]]:
     keys = (term.topology_key for term in terms)
     return [(key, labels[key]) for key in keys if key in labels]
