@@ -74,7 +74,7 @@ search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for
 	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)
 
 soak: $(VENV)/.wheel ## run all random tests at full size, with 1,000 random clusters (SEEDS=17 or SEEDS=1-50 runs only these)
-	NODEROTATION_SOAK=1 $(if $(SEEDS),NODEROTATION_SEEDS=$(SEEDS)) $(RUN) pytest tests/soak -nauto -v $(ARGS)
+	NODEROTATION_SOAK=1 $(if $(SEEDS),NODEROTATION_SEEDS=$(SEEDS)) $(RUN) pytest tests/soak/test_worlds.py -nauto --dist=worksteal -v $(ARGS)
 
 coverage: $(VENV)/.wheel ## require 100% branch coverage of hooks/rotation and hooks/drain, and of the sync steps by fixtures alone
 	$(RUN) pytest $(CALLS) -k nodepool/ -q -nauto --cov --cov-config=tests/sync/table.coveragerc
@@ -126,11 +126,11 @@ bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (t
 
 soak: $(if $(SEEDS),,soak-tests soak-lanes twin)
 soak-tests: $(VENV)/.wheel ## run `make test` and `make test-slow` with all their random cases (part of soak)
-	NODEROTATION_SOAK=1 $(TESTS) --ignore=tests/soak $(ARGS)
+	NODEROTATION_SOAK=1 $(TESTS) --dist=worksteal --timeout=1800 --ignore=tests/soak/test_worlds.py $(ARGS)
 
 soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten injected bugs and 10,000 rotations under faults (part of soak)
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
-	$(RUN) pytest tests/soak/lanes/mutation.py -nauto -v
+	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
 twin: $(VENV)/.wheel ## run 300 random clusters with and without noderotation, and compare the runs (part of soak)
