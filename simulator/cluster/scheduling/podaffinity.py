@@ -103,9 +103,7 @@ class PodAffinity:
         return not self._near and self._may_be_first
 
 
-def _pairs(
-    terms: tuple[AffinityTerm, ...], labels: Mapping[str, str]
-) -> list[tuple[str, str]]:
+def _pairs(terms: tuple[AffinityTerm, ...], labels: Mapping[str, str]) -> list[tuple[str, str]]:
     keys = (term.topology_key for term in terms)
     return [(key, labels[key]) for key in keys if key in labels]
 
