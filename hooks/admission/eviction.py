@@ -14,7 +14,7 @@ import math
 import operator
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Final
 
@@ -34,9 +34,10 @@ from hooks.settings import Settings
 from hooks.telemetry.drain_metrics import EvictionMetrics
 from hooks.telemetry.drainlog import DrainLog
 from hooks.telemetry.log import get_logger
+from hooks.values import replace
 
-MAX_PATCH_ATTEMPTS: Final = 2
-"""How many times the webhook tries to patch a Deployment. After a conflict it reads the Deployment again."""
+MAX_PATCH_ATTEMPTS: Final = 200
+"""The most patches of one review. If every patch conflicts, the review's deadline usually passes first."""
 EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 """An empty eviction request that is logged in place of an AdmissionReview that cannot be parsed."""
 
@@ -121,7 +122,8 @@ class EvictionReview:
             settings.protect_last_replica,
         )
         case, reads = EvictionCase(review, terms), EvictionReader(api)
-        for _ in range(MAX_PATCH_ATTEMPTS):
+        tried: list[object] = []
+        while True:
             case, verdict = self._read_and_decide(case, reads)
             if verdict.reason is Reason.LAST_REPLICA_TIMED_OUT:
                 # Between the reads of the Deployment and of its Pods, a new drain may have reset the wait.
@@ -130,6 +132,15 @@ class EvictionReview:
                 )
             if verdict.patch is None:
                 break
+            version = reads.deployment["metadata"].get("resourceVersion")
+            # If the Deployment does not change between conflicts, the patch itself cannot be applied.
+            if len(tried) == MAX_PATCH_ATTEMPTS or tried[-2:] == [version, version]:
+                return allow_after_failure(
+                    Reason.TRACKING_NOT_WRITTEN,
+                    "The webhook failed to annotate the Deployment (every patch conflicted with"
+                    " another update)",
+                )
+            tried.append(version)
             try:
                 send_deployment_patch(api, verdict.patch, reads.deployment)
             except OutOfTime:
@@ -147,15 +158,6 @@ class EvictionReview:
                     break
                 # The eviction is safe if the new kept Pod is still outside the drain after the patch.
                 case = self._outdated(case)
-        else:
-            # The last conflict may also be due to a concurrent request, which makes the patch unnecessary.
-            case, verdict = self._read_and_decide(case, reads)
-            if verdict.patch is not None:
-                message = (
-                    "The webhook failed to annotate the Deployment (every patch conflicted with"
-                    " another update)"
-                )
-                return allow_after_failure(Reason.TRACKING_NOT_WRITTEN, message)
         self.memory.note(case, verdict)
         return verdict
 
@@ -170,12 +172,14 @@ class EvictionReview:
         self, case: EvictionCase, reads: EvictionReader
     ) -> tuple[EvictionCase, Verdict]:
         """Read the objects needed to decide on an eviction, and return them with the decision."""
-        while isinstance(result := decide_eviction(case), Read):
+        result = decide_eviction(case)
+        while isinstance(result, Read):
             case = reads.read_into(case, result)
             if result.kind is Kind.POD:
                 case = self.memory.recall(case)
             elif result.kind is Kind.DEPLOYMENT:
                 case = self.memory.forget_withdrawn(case)
+            result = decide_eviction(case, result.row)
         return case, result
 
     def _emit_events(self, verdict: Verdict) -> None:

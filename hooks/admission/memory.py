@@ -9,7 +9,6 @@ The cache is empty when the process starts.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, TypeAlias
@@ -18,7 +17,7 @@ from hooks.drain.consequences import Verdict
 from hooks.drain.last_replica import DENIALS
 from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
 from hooks.lru import LRUCache
-from hooks.values import value_class
+from hooks.values import replace, value_class
 
 MAX_REMEMBERED_PODS: Final = 10_000
 """The maximum number of Pods to remember. The least recently requested Pod is forgotten first."""

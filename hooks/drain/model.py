@@ -272,6 +272,8 @@ class Read:
     namespace: str
     name: str
     """The name of the object, or the label selector of a list."""
+    row: int = field(default=0, compare=False)
+    """The row of the decision table at which to continue after the read."""
 
 
 @value_class

@@ -16,7 +16,7 @@ from hooks.drain.facts import Facts
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State
-from hooks.values import value_class
+from hooks.values import replace, value_class
 
 __all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
@@ -173,24 +173,29 @@ no rollout is replacing yet.
 """
 
 
-def decide_eviction(case: EvictionCase) -> Verdict | Read:
+def decide_eviction(case: EvictionCase, first_row: int = 0) -> Verdict | Read:
     """Return the decision to allow or deny an eviction, or the next object that the decision needs.
 
     ``case`` contains the eviction request and the Kubernetes objects read so far. If the result is a
     :class:`Read`, fetch the object that it names and call again with that object included in ``case``.
+    Pass its ``row`` as ``first_row`` to skip the rows that have already failed to match.
     """
     facts = Facts(case)
     # The last row always matches, and no row has side effects.
-    row = next(row for row in TABLE if facts.next_read(row.after) or row.matches(facts))
+    number, row = next(
+        (number, row)
+        for number, row in enumerate(TABLE[first_row:], first_row)
+        if facts.next_read(row.after) or row.matches(facts)
+    )
     read = facts.next_read(row.after)
     if read is not None:
-        return read
+        return replace(read, row=number)
     is_kept = row.reason is Reason.NOT_A_SINGLETON and case.terms.protect_last_replica
     if is_kept and facts.deployment.replicas > 1:
         return last_replica.decide(facts)
     # The caller must apply any patch in the verdict before responding. After a resourceVersion conflict,
-    # the caller reads the Deployment again and calls again. If the patch fails for another reason, or is
-    # still needed after two conflicts, the caller responds with `allow_after_failure`.
+    # the caller reads the Deployment again and calls again. If the patch fails for another reason, or time
+    # runs out, the caller responds with `allow_after_failure`.
     return consequences.build_verdict(facts, row.answer, row.reason, row.follows(facts))
 
 

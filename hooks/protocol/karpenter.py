@@ -1,7 +1,7 @@
 """Parsing of NodePools and NodeClaims (karpenter.sh/v1) into :class:`Pool` and :class:`Claim`.
 
-The schemas are in :mod:`hooks.protocol.karpenter_shapes`, and :mod:`hooks.rotation` makes the
-decisions. A field that the API server would have rejected raises :class:`ShapeError`.
+The schemas are in :mod:`hooks.protocol.karpenter_shapes` and :mod:`hooks.protocol.claim_shapes`.
+A field that the API server would have rejected raises :class:`ShapeError`.
 
 An invalid annotation value raises no error: the result holds the raw text in a ``Malformed`` object.
 An empty annotation counts as absent if it should name an object, and as invalid if it should contain a

@@ -14,6 +14,8 @@ from typing import Final
 
 MAX_READ_BYTES: Final = 1024 * 1024
 """The maximum number of bytes to read from one connection before the event loop serves the others."""
+TLS_RECORD_BYTES: Final = 16 * 1024
+"""The most that one read over TLS returns. A larger buffer would be mapped and unmapped for each read."""
 PARSER_READ_BYTES: Final = 64 * 1024
 """The number of bytes passed to gunicorn's parser at a time.
 
@@ -27,7 +29,7 @@ def receive(peer: socket.socket) -> bytes | None:
     Return None if no data has arrived yet, and empty bytes if the connection is closed or broken.
     """
     try:
-        return peer.recv(MAX_READ_BYTES)
+        return peer.recv(TLS_RECORD_BYTES if isinstance(peer, ssl.SSLSocket) else MAX_READ_BYTES)
     except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
         return None
     except OSError:

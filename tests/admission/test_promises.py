@@ -32,7 +32,8 @@ ALL_READ = [
     ("GET", f"{DEPLOYMENTS}/single"),
     ("GET", "/api/v1/nodes/kwok-1"),
 ]
-TRACKED = [*ALL_READ, ("PATCH", f"{DEPLOYMENTS}/single"), ("POST", EVENTS)]
+PATCH = ("PATCH", f"{DEPLOYMENTS}/single")
+TRACKED = [*ALL_READ, PATCH, ("POST", EVENTS)]
 
 
 class Clock:
@@ -47,6 +48,9 @@ class Clock:
 
     def hold(self) -> None:
         self._held = self()
+
+    def advance(self, seconds: float) -> None:
+        self._held = self() + seconds
 
     def go_on(self) -> None:
         if self._held is not None:
@@ -169,6 +173,48 @@ def test_two_evictions_at_the_same_moment_ask_for_one_rollout(served: Served) ->
     calls = sorted(method for method, called in served.called() if called in {path, EVENTS})
     assert calls == ["GET", "GET", "GET", "PATCH", "PATCH", "POST"]
     assert sorted(reason_of(served)) == ["RolloutInProgress", "RolloutRequested"]
+
+
+def update_before_each_patch(served: Served, updates: int) -> None:
+    """Let another controller change the Deployment just before that many patches."""
+    versions = iter(range(10_000, 10_000 + updates))
+
+    def rule(seen: Seen) -> None:
+        if seen.method == "PATCH" and (version := next(versions, None)):
+            served.server.objects[seen.path]["metadata"]["resourceVersion"] = str(version)
+
+    served.server.rules.append(rule)
+
+
+@pytest.mark.parametrize(
+    ("updates", "allowed", "reason"),
+    [(9, False, "RolloutRequested"), (10, True, "TrackingNotWritten")],
+)
+def test_a_patch_that_conflicts_is_repeated_up_to_a_limit(
+    served: Served, monkeypatch: pytest.MonkeyPatch, updates: int, allowed: bool, reason: str
+) -> None:
+    monkeypatch.setattr(module, "MAX_PATCH_ATTEMPTS", 10)
+    update_before_each_patch(served, updates)
+    assert (served.ask(LONG)["allowed"], reason_of(served)) == (allowed, [reason])
+    assert served.called().count(PATCH) == 10
+
+
+def test_the_deadline_ends_a_run_of_conflicts(served: Served) -> None:
+    def slow_conflict(seen: Seen) -> None:
+        if seen.method == "PATCH":
+            served.clock.advance(2.0)
+
+    served.server.rules.append(slow_conflict)
+    update_before_each_patch(served, 100)
+    served.clock.hold()
+    assert served.ask(9.0)["allowed"] is True
+    assert served.called().count(PATCH) == 5
+
+
+def test_a_patch_that_fails_on_an_unchanged_deployment_is_repeated_once(served: Served) -> None:
+    served.server.rules.append(lambda seen: Reply(422, {}) if seen.method == "PATCH" else None)
+    assert (served.ask(LONG)["allowed"], reason_of(served)) == (True, ["TrackingNotWritten"])
+    assert served.called().count(PATCH) == 2
 
 
 def test_a_defect_allows_and_is_logged(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from hooks.admission.eviction import MAX_PATCH_ATTEMPTS
 from hooks.admission.memory import DenialMemory
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import Deployment, DrainContext, EvictionCase, Kind, Read, Unread
@@ -54,16 +55,16 @@ class Asked:
         return there
 
     def finish(self) -> Verdict:
-        """Send the patch, once more when it is lost, note the answer, and give it."""
+        """Send the patch, again whenever it is lost, note the answer, and give it."""
         self._write()
         if self.verdict.patch is None or self.landed is not None:
             self.memory.note(self.case, self.verdict)
         else:
-            self.verdict = allow_after_failure(Reason.TRACKING_NOT_WRITTEN, "lost twice")
+            self.verdict = allow_after_failure(Reason.TRACKING_NOT_WRITTEN, "always lost")
         return self.verdict
 
     def _write(self) -> None:
-        for _ in range(2):
+        for _ in range(MAX_PATCH_ATTEMPTS):
             wanted = self.verdict.patch
             if wanted is None:
                 return

@@ -291,7 +291,7 @@ class Restless(Cluster):
         super().patch(patch)
 
 
-def test_a_patch_that_is_lost_twice_lets_the_eviction_through() -> None:
+def test_a_patch_that_is_always_lost_lets_the_eviction_through() -> None:
     cluster = Restless()
     (old,) = cluster.pods
     assert ask_in_vain(cluster, old) is Reason.TRACKING_NOT_WRITTEN

@@ -96,8 +96,8 @@ def decided(case: EvictionCase) -> Verdict:
 
 def walked(case: EvictionCase) -> tuple[list[Read], Verdict]:
     """Judge with live reads that find what the case holds; the reads that were made, in order."""
-    known, reads = EvictionCase(case.review, case.terms, remembered=case.remembered), []
-    while isinstance(found := decide_eviction(known), Read):
+    known, reads = EvictionCase(case.review, case.terms, remembered=case.remembered), list[Read]()
+    while isinstance(found := decide_eviction(known, reads[-1].row if reads else 0), Read):
         reads.append(found)
         match found.kind:
             case Kind.POD:
