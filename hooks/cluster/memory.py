@@ -23,7 +23,8 @@ from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, POLL_DELAY, SHOR
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Controller
+from hooks.rotation.model.pods import Controller, Pod
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 from hooks.values import value_class
 
 Value = TypeVar("Value")
@@ -146,10 +147,10 @@ class ReadMemory:
     def _is_polled(self, key: Key, copy: Copy) -> bool:
         """Return whether a rotation may be waiting for this result to change."""
         subject, name = key
-        if subject is Subject.PODS_ON_NODE:
-            return not any(node.name == name and node.unschedulable for node in self._obs.nodes)
-        if subject is Subject.SELECTED_PODS:
-            return not copy.result or any(pod.deleting or not pod.ready for pod in copy.result)
+        if subject in {Subject.PODS_ON_NODE, Subject.SELECTED_PODS}:
+            # The Pods that a successor lacks may not even exist yet.
+            is_successor = any(n.name == name and not n.unschedulable for n in self._obs.nodes)
+            return is_successor or not copy.result or any(map(_is_in_transition, copy.result))
         # The status of a large workload is polled in place of its Pods.
         return isinstance(copy.result, Controller) and copy.result.wanted > MAX_COUNTED_PODS
 
@@ -162,6 +163,12 @@ class ReadMemory:
             **{(Subject.NODE, node.name): node.resource_version for node in obs.nodes},
             **{(Subject.PLACEHOLDER, pod.name): pod for pod in obs.placeholders},
         }
+
+
+def _is_in_transition(pod: Pod) -> bool:
+    return pod.phase not in FINISHED_PHASES and (
+        pod.deleting or pod.runs_to_completion or not pod.ready
+    )
 
 
 def _size(copy: Copy) -> int:

@@ -236,7 +236,8 @@ class ApiReader:
         Return an empty tuple if the hook server lacks the permission to list DaemonSets.
         """
         query = ListQuery(resources.DAEMONSETS, WHOLE_LIST_LIMIT)
-        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", query)) or ()
+        fetch = partial(self._list, parse_daemon_set, "a DaemonSet", query)
+        return _if_allowed(lambda: self._read(Subject.DAEMON_SET, query, fetch)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.

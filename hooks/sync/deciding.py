@@ -14,7 +14,8 @@ from hooks.cluster.lists import SharedLists
 from hooks.cluster.memory import LaneReads, ReadMemory, Trust
 from hooks.cluster.reader import ApiReader
 from hooks.rotation.context import stop
-from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Step
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import DeletePlaceholder, DeleteRotatedClaim, PatchClaim
@@ -50,7 +51,8 @@ class Decider:
         return replace(decision, reports=decision.reports + lists.take_log_lines())
 
     def _trust(self, obs: Observation, *, deletes: bool) -> Trust:
-        if not any(lane.anchor or lane.verifying for lane in obs.pool.lanes):
+        # Waiting is not harmless while a Node is out of its load balancers, which may need it back at once.
+        if any(node.excluded_by_us and node.surge_for == obs.lane.anchor for node in obs.nodes):
             return Trust.NONE
         # The last lane also looks for a reason to halt, which must reach the NodePool no later than another
         # lane's start or decision to delete.
@@ -60,7 +62,9 @@ class Decider:
 
 def _is_harmless(obs: Observation, decision: Decision) -> bool:
     """Return whether the decision may rest on outdated copies."""
-    if decision.annotations or decision.examined:
+    # The reason for skipping a node is cached in turn, so it must be current unless it is checked again soon.
+    rechecks = (each.keep_until or each.recheck_at or NEVER for each in decision.examined.values())
+    if decision.annotations or any(at - obs.now > SHORT_RESYNC_DELAY for at in rechecks):
         return False
     if decision.step is Step.DELETE:
         # The delete guard repeats all reads of this step, but not those of any other write.

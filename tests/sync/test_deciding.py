@@ -19,6 +19,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.reconcile import decide
 from hooks.rotation.state.lanes import lanes_to_sync
+from hooks.sync.deciding import Decider
 from hooks.sync.observe import observe
 from tests.support.calls import Watched, live_of, settings_from
 from tests.support.fixtures import NODEPOOL, Fixture, load, made, paths
@@ -44,6 +45,9 @@ class Server:
     def reads(self, after: float = 0) -> list[str]:
         self.sync(after)
         return sorted(self.live.reads)
+
+    def observation(self) -> Observation:
+        return observe(parse_sync(self.fixture.body), self.now, self.hook.settings, {})
 
     def make_daemon_ready(self) -> None:
         for condition in self.live.objects[POD]["default/agent-new"]["status"]["conditions"]:
@@ -111,10 +115,41 @@ def test_no_copy_is_used_after_a_failed_sync_or_a_step_back_in_time(waiting: Ser
     assert len(waiting.reads()) == len(waiting.reads(after=-1)) == 6
 
 
+def test_a_node_that_is_skipped_right_after_a_rotation_is_polled_with_few_reads() -> None:
+    server = Server(load(NODEPOOL, "closed-pdb-skips-the-node"))
+    request = server.fixture.request
+    request["object"]["metadata"]["annotations"][names.LAST_ROTATION_AT] = server.fixture.now
+    policy = request["related"][names.ROTATIONPOLICY_GROUP]["api"]
+    policy["spec"].setdefault("surge", {})["cooldownAfter"] = "0s"
+    everything = server.reads()
+    assert server.reads(after=2) == ["list nodepools", "list poddisruptionbudgets", "list pods"]
+    # At other times the result is cached for longer, and so it rests on live reads.
+    del request["object"]["metadata"]["annotations"][names.LAST_ROTATION_AT]
+    assert server.reads(after=2) == everything
+
+
+@pytest.mark.parametrize("another_lane_acts", [False, True])
+def test_the_last_lane_needs_confirmed_copies_once_another_lane_acts(
+    another_lane_acts: bool,
+) -> None:
+    server, starting = (
+        Server(load(NODEPOOL, AWAITS_A_DAEMON)),
+        Server(load(NODEPOOL, "recreate-starts")),
+    )
+    obs, reader = server.observation(), ApiReader(server.live, names.NAMESPACE)
+    decider = Decider(ReadMemory(obs, {}))
+    if another_lane_acts:
+        decider.decide(starting.observation(), ApiReader(starting.live, names.NAMESPACE))
+    decider.decide(obs, reader)
+    server.live.reads.clear()
+    decider.decide(obs, reader)
+    assert ("list pods node-old" in server.live.reads) is another_lane_acts
+
+
 def _with_copies(fixture: Fixture, earlier: Fixture) -> Server:
     """Return a server for ``fixture`` that has copies of all that the API server had in ``earlier``."""
     server = Server(fixture)
-    obs = observe(parse_sync(earlier.body), server.now, server.hook.settings, {})
+    obs = server.observation()
     memory = ReadMemory(obs, {})
     reader = ApiReader(live_of(earlier), obs.namespace, reads=LaneReads(memory, Trust.NONE))
     for lane in lanes_to_sync(obs):
