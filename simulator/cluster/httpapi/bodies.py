@@ -98,7 +98,7 @@ def listed(resource: Resource, items: list[Obj], metadata: Obj) -> Obj:
 def as_accepted(whole: Answer, accept: str) -> Answer:
     """Return only the metadata of an object or a list, if the Accept header prefers that form.
 
-    Raise ApiError 406 if the header asks for the form of a list for one object, or the reverse.
+    If the header asks for the wrong one of the two, raise the ApiError that a custom resource gets.
     """
     asked = _METADATA_ONLY.search(accept.partition(",")[0])
     if asked is None or whole.status >= HTTPStatus.BAD_REQUEST:
@@ -106,9 +106,10 @@ def as_accepted(whole: Answer, accept: str) -> Answer:
     kind, obj = asked[1], decoded_object(whole.body)
     if obj["kind"] == "Status":
         return whole
-    if kind.endswith("List") != ("items" in obj):
-        found = "a list" if "items" in obj else "not a list"
-        message = f"you requested {kind}, but the requested object is {found}"
+    if kind.endswith("List") and "items" not in obj:
+        raise RefusedError(HTTPStatus.INTERNAL_SERVER_ERROR, "", "content is not a list")
+    if "items" in obj and not kind.endswith("List"):
+        message = f"you requested {kind}, but the requested object is a list"
         raise RefusedError(HTTPStatus.NOT_ACCEPTABLE, "NotAcceptable", message)
     brief = _metadata_only(obj) | {"kind": kind}
     if "items" in obj:
