@@ -78,6 +78,10 @@ def struct_from_object(shape: type[T], value: object) -> T:
         return msgspec.convert(value, shape)
     except msgspec.ValidationError as error:
         raise _struct_error(error) from None
+    except UnicodeEncodeError as error:
+        raise ShapeError(
+            "body", f"has the key {error.object[:64]!r}, which is not valid UTF-8"
+        ) from None
 
 
 def format_field_path(location: Sequence[str | int]) -> str:

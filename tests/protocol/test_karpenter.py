@@ -402,6 +402,8 @@ def test_other_keys_are_not_left_over() -> None:
         ({}, "metadata"),
         ({"metadata": {}}, "metadata.name"),
         ({"metadata": {"name": "api", "uid": "u"}}, "metadata.creationTimestamp"),
+        ({"metadata": claim()["metadata"] | {"name": "\udcff"}}, "metadata.name"),
+        ({"metadata": claim()["metadata"] | {"labels": {"\udcff": ""}}}, "body"),
         (claim(status={"allocatable": {"cpu": "x"}}), "status.allocatable.cpu"),
         (claim(status={"conditions": [{"type": "Ready"}]}), "status.conditions[0].status"),
         (claim(spec={"requirements": [{"key": "a"}]}), "spec.requirements[0].operator"),
