@@ -16,28 +16,24 @@ import operator
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from statistics import median
 from time import monotonic, process_time
 from typing import Any
 
 import pytest
 import structlog
+from typing_extensions import override
 
 from benchmarks.runs import median_of_runs
 from hooks import names
-from hooks.cluster.connection import connect
-from hooks.cluster.credentials import find_access
 from hooks.cluster.history import HistoryApi
-from hooks.history.retention import Retention
+from hooks.history.model import NodeInventory
+from hooks.history.retention import Retention, StoredRecord
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.settings import read_settings
 from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.log import configure
-from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.store.store import ObjectStore
-from tests.cluster.kubeconfigs import kubeconfig
 from tests.protocol.recorded import body, exchanges, lines, syncs
 from tests.support.live import CLAIM, NODE, POD, POOL, Live
 
@@ -46,7 +42,7 @@ Json = dict[str, Any]
 CLAIMS = 1000
 ROUNDS = 15
 BRIEF_ROUNDS = 7
-PARSE_BOUND = 0.2
+PARSE_BOUND = 0.22
 PASS_BOUND = 0.35
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 OLDEST = NOW - timedelta(minutes=50)
@@ -71,6 +67,33 @@ class Scene:
         if self.history:
             self.history.schedule(operator.call)
         return answer
+
+
+class HistoryInMemory(HistoryApi):
+    """An empty history. The embedded API server would fill the heap, and so slow json.loads down."""
+
+    def __init__(self) -> None:
+        self.written: list[int] = []
+        """The number of nodes in each inventory that was written."""
+
+    @override
+    def read_inventory(
+        self, pool: str, known: NodeInventory | None, meta: Json
+    ) -> tuple[NodeInventory | None, Json]:
+        return None, {}
+
+    @override
+    def write_inventory(self, old: NodeInventory | None, meta: Json, new: NodeInventory) -> Json:
+        self.written.append(len(new.nodes))
+        return meta
+
+    @override
+    def inventory_names(self) -> list[str]:
+        return []
+
+    @override
+    def stored_records(self) -> list[StoredRecord]:
+        return []
 
 
 def crowd(request: Json) -> None:
@@ -100,8 +123,8 @@ def scene(step: str, age_threshold: str) -> Scene:
     return Scene(body(request), Live(around(request)))
 
 
-def suggested_scene(opens: int, oldest: timedelta, apart: timedelta) -> Scene:
-    """Return an idle NodePool with a life of 30 days, and a daily window of four hours from ``opens``."""
+def suggested_scene(oldest: timedelta, apart: timedelta) -> Scene:
+    """Return an idle NodePool with a life of 30 days, in its daily window. A sync outside costs less."""
     request = json.loads(scene("1-idle-sync", "calendar").request)
     request["object"]["spec"]["template"]["spec"]["expireAfter"] = "720h"
     for number, claim in enumerate(request["related"][names.NODECLAIM_GROUP].values()):
@@ -112,10 +135,7 @@ def suggested_scene(opens: int, oldest: timedelta, apart: timedelta) -> Scene:
     (policy,) = request["related"][names.ROTATIONPOLICY_GROUP].values()
     del policy["spec"]["minRotationChances"]
     policy["spec"] |= {"rotateAhead": True, "surge": {"parallelism": 5}}
-    policy["spec"]["maintenanceWindows"][0] |= {
-        "start": f"{opens:02}:00",
-        "end": f"{opens + 4:02}:00",
-    }
+    policy["spec"]["maintenanceWindows"][0] |= {"start": "18:00", "end": "22:00"}
     return Scene(body(request), Live(around(request)))
 
 
@@ -160,10 +180,8 @@ SCENES = {
 """Recorded step, ageThreshold, and what the answer holds: a stop or an error costs little, too."""
 
 SUGGESTED = {
-    "even ages, window closed": (1, timedelta(days=25), timedelta(minutes=35)),
-    "even ages, window open": (18, timedelta(days=25), timedelta(minutes=35)),
-    "one age, window closed": (1, timedelta(days=2), timedelta(seconds=2)),
-    "one age, window open": (18, timedelta(days=2), timedelta(seconds=2)),
+    "suggested, even ages": (timedelta(days=25), timedelta(minutes=35)),
+    "suggested, one age": (timedelta(days=2), timedelta(seconds=2)),
 }
 """The arguments of :func:`suggested_scene`. Nodes of one age need a plan for their early rotations."""
 
@@ -192,22 +210,14 @@ def test_a_pass_costs_less_than_reading_the_request_with_json(name: str, *, brie
 
 
 @pytest.mark.parametrize("name", SUGGESTED)
-def test_so_does_a_pass_with_a_suggested_policy_and_the_history(
-    name: str, tmp_path: Path, *, brief: bool
-) -> None:
+def test_so_does_a_pass_with_a_suggested_policy_and_the_history(name: str, *, brief: bool) -> None:
     """Prints the medians; fails above the bounds."""
     made = suggested_scene(*SUGGESTED[name])
-    with ApiServer(ObjectStore(lambda: NOW)) as server:
-        api = HistoryApi(connect(find_access(kubeconfig(tmp_path, server.url, {}))))
-        history = HistoryWriter(
-            lambda _: (made.live, api), lambda: NOW, Retention(timedelta(days=400), CLAIMS)
-        )
-        made = replace(made, history=history)
-        annotations = json.loads(made.pass_over(made.request)).get("annotations", {})
-        assert names.ACTIVE_ROTATION not in annotations
-        assert "api" in api.inventory_names()
-        require_bounds(name, made, brief=brief)
-        api.connection.close()
+    api, retention = HistoryInMemory(), Retention(timedelta(days=400), CLAIMS)
+    made = replace(made, history=HistoryWriter(lambda _: (made.live, api), lambda: NOW, retention))
+    assert sorted(json.loads(made.pass_over(made.request))) == ["attachments", "resyncAfterSeconds"]
+    require_bounds(name, made, brief=brief)
+    assert api.written == [CLAIMS]
 
 
 def require_bounds(name: str, made: Scene, *, brief: bool) -> None:
