@@ -60,7 +60,7 @@ def test_chart_and_manifests_have_the_version(shell: Shell) -> None:
     assert shell.run("make -s --no-print-directory version; git diff charts manifests") == VERSION
 
 
-def test_the_workflow_is_well_formed(shell: Shell) -> None:
+def test_the_workflows_are_well_formed(shell: Shell) -> None:
     assert shell.run("actionlint") == ""
 
 
