@@ -29,6 +29,7 @@ from tests.manifest_files import OVERLAYS
 from tests.scenarios.policies import policy
 
 HERE = Path(__file__).parent
+CHECKOUT = HERE.parents[1]
 NAMESPACE: Final = "node-rotation-system"
 SERVICE_ACCOUNT: Final = "noderotation-hooks"
 CREDENTIAL: Final = "noderotation-hook-token"
@@ -45,6 +46,8 @@ class Installation:
         (self.port,) = free_ports(1)
         self.front = Front(self.port)
         self.token = secrets.token_urlsafe(24)
+        self.release: Path | None = None
+        """A folder with another release, whose manifests and code are used instead of the checkout's."""
         self._starts = itertools.count(1)
         self._added: list[Object] = []
 
@@ -66,7 +69,8 @@ class Installation:
 
     def manifests(self) -> list[Object]:
         """The shipped manifests, pointed to the hook server of these tests, and what was added."""
-        rendered = self._plane.api.kubectl("kustomize", str(HERE / "overlay"))
+        overlay = (self.release or CHECKOUT) / "tests/e2e/overlay"
+        rendered = self._plane.api.kubectl("kustomize", str(overlay))
         if rendered.count(f":{PORT_IN_THE_OVERLAY}/") == 0:
             message = f"the overlay names port {PORT_IN_THE_OVERLAY} nowhere"
             raise RuntimeError(message)
@@ -189,7 +193,7 @@ class Installation:
             "KUBECONFIG": str(kubeconfig),
             "NODEROTATION_TOKEN_FILE": str(token_file),
             "NODEROTATION_NAMESPACE": NAMESPACE,
-            **python_path(package),
+            **python_path(package or self.release),
         }
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def cut_off(response: BaseHTTPResponse) -> None:
     """Shut the connection of a response down, so that whoever reads it sees its end at once."""
     # The response may be read to its end, and so be closed, at the same moment.
-    with suppress(OSError, ValueError):
+    with suppress(OSError, ValueError, AttributeError):
         twin = socket.socket(fileno=os.dup(response.fileno()))
         with twin:
             twin.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,133 @@
+"""Upgrades from the previous release while nodes are being rotated and a NodePool is halted.
+
+The previous release comes from git. Its CRDs and permissions need a control plane of their own, so only
+``make e2e-upgrade`` collects this file.
+"""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Iterator
+from typing import Final
+
+import pytest
+
+from simulator.verdict.lifecycle import all_replaced
+from simulator.verdict.queries import anchors
+from tests.e2e.audit import calls
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.history import Recorder
+from tests.e2e.installation import CHECKOUT, Installation
+from tests.e2e.stage import HookServer, RealStage
+from tests.scenarios.apps import RACES, begin_apps
+from tests.scenarios.driver import RotationDriver, begin
+from tests.scenarios.faults import PROBED_POD, set_image
+from tests.scenarios.manifests import Shape
+
+PREVIOUS_RELEASE: Final = "9c008479"
+SAFETY: Final = {"canarySoak": "0s"}
+"""The usual settings of the scenarios have a field that the previous release does not know."""
+
+
+@pytest.fixture(scope="session")
+def installation(
+    plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Installation]:
+    """Install the previous release."""
+    folder = tmp_path_factory.mktemp("release")
+    archive = subprocess.check_output(["git", "archive", PREVIOUS_RELEASE], cwd=CHECKOUT)
+    subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+    installed = Installation(plane)
+    installed.release = folder
+    installed.install()
+    with installed.controller():
+        yield installed
+
+
+def test_rotations_continue_and_a_halt_stays(
+    plane: ControlPlane, installation: Installation, history: Recorder
+) -> None:
+    with HookServer(plane, installation) as server:
+        stages = [
+            RealStage(name, plane, history, server, crowded=True)
+            for name in ("halted", "draining", "surging")
+        ]
+        with stages[0].probing():
+            halted, draining, surging = _halt(stages[0]), _drain(stages[1]), _surge(stages[2])
+            assert "rotationpolicies" not in {call.resource for call in calls(plane.audit_log)}, (
+                "the previous release, which lists no policies at its start, has run so far"
+            )
+            server.kill()
+            assert [len(anchors(one.world.pool())) for one in (draining, surging)] == [1, 2]
+
+            installation.release = None
+            # The API server ends the watches of a kind whose CRD changes.
+            history.expect_a_gap()
+            plane.api.apply_objects(*installation.manifests())
+            server.start()
+
+            draining.world.require_available(draining.world.size - 1)
+            surging.world.register_after("0s")
+            surging.thaw()
+            for driver in (draining, surging):
+                _assert_each_node_is_rotated_once(driver)
+
+            assert len(halted.rotations()) == 1
+            assert plane.api.get("RotationPolicy", halted.pool)["status"]["pools"][0]["halted"]
+            assert halted.complaints(without=[all_replaced]) == []
+            (broken,) = halted.brought()
+            set_image(halted.world, "0s")
+            halted.reported("RotationResumed", halted.pool)
+            halted.finish()
+            first, trial, last = (one.claim for one in halted.rotations())
+            assert (trial, sorted([first, last])) == (broken, halted.originals)
+
+
+def _halt(stage: RealStage) -> RotationDriver:
+    """Return a NodePool that a bad image has halted after one rotation."""
+    driver = begin_apps(stage, (1, 1), Shape(grace="2m", pod_annotations=PROBED_POD))
+    set_image(driver.world, "never")
+    driver.govern(safety=SAFETY | {"recoveryTimeout": "20s"})
+    driver.ask()
+    first = driver.anchor()
+    driver.reported("RotationHalted", driver.pool)
+    driver.cleared(after=driver.gone(first).revision)
+    return driver
+
+
+def _drain(stage: RealStage) -> RotationDriver:
+    """Return a NodePool whose first drain waits for a PodDisruptionBudget."""
+    driver = begin(stage)
+    driver.govern(safety=SAFETY)
+    with stage.intercept(driver.deletion(before=lambda _: driver.world.block_drains())):
+        driver.ask()
+        driver.deleted()
+    stage.wait_until("the placeholder is gone", driver.no_placeholder)
+    return driver
+
+
+def _surge(stage: RealStage) -> RotationDriver:
+    """Return a NodePool in which two lanes wait for their new nodes, and a third node waits for a lane."""
+    driver = begin_apps(stage, (1, 1, 1))
+    driver.world.register_after("15s")
+    driver.govern({"parallelism": 2}, safety=SAFETY)
+    driver.ask()
+    stage.wait_until("two nodes are launched", lambda: len(driver.world.claims()) == 5)
+    driver.freeze()
+    return driver
+
+
+def _assert_each_node_is_rotated_once(driver: RotationDriver) -> None:
+    driver.finish()
+    assert sorted(one.claim for one in driver.rotations()) == driver.originals
+    assert sorted(driver.reports()) == [("RotationCompleted", one) for one in driver.originals]
+    assert driver.complaints(without=RACES) == []
+
+    def recorded() -> list[tuple[str, str]]:
+        specs = (record["spec"] for record in driver.stage.api.find("RotationRecord"))
+        return sorted((s["nodeClaim"], s["outcome"]) for s in specs if s["nodePool"] == driver.pool)
+
+    driver.stage.wait_until(
+        "each node has a record", lambda: len(recorded()) >= len(driver.originals)
+    )
+    assert recorded() == [(claim, "Rotated") for claim in driver.originals]
