@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-node rules bench web picture reasons lock clean
+.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons lock clean
 
 help: ## show this list of targets
 	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
@@ -67,6 +67,9 @@ OLDEST_TESTS = test_karpenter or each_node_after or a-rotation-with or karpenter
 e2e-oldest: $(VENV)/.wheel ## run a selection of the end-to-end tests with the oldest supported Karpenter
 	NODEROTATION_OLDEST_KARPENTER=1 $(RUN) pytest $(OLDEST_FILES) -k '$(OLDEST_TESTS)' $(ARGS)
 
+e2e-upgrade: $(VENV)/.wheel ## upgrade from the previous release during rotations and a halt, on a real control plane
+	$(RUN) pytest tests/e2e/upgrade.py $(ARGS)
+
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
 	$(VENV)/bin/python -P tests/node/launch.py $(ARGS)
 
@@ -95,7 +98,7 @@ bench-cpu: $(VENV)/.wheel ## measure the CPU time of a NodePool sync and of a pl
 	$(RUN) pytest benchmarks/test_pass.py -s $(ARGS)
 	$(RUN) pytest benchmarks/test_plan.py -s $(ARGS)
 
-bench-plane: bench-webhook bench-share ## measure latencies on a real control plane (part of bench; needs an idle machine)
+bench-plane: bench-webhook bench-share bench-restart ## measure latencies on a real control plane (part of bench; needs an idle machine)
 
 bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webhook (part of bench-plane)
 	$(RUN) pytest benchmarks/test_eviction.py -s $(ARGS)
@@ -103,7 +106,10 @@ bench-webhook: $(VENV)/.wheel ## measure how long an eviction waits for the webh
 bench-share: $(VENV)/.wheel ## bound the syncs and API calls that a rotation waits for, and print their time (part of bench-plane)
 	$(RUN) pytest benchmarks/test_rotation.py -s $(ARGS)
 
-.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety twin
+bench-restart: $(VENV)/.wheel ## measure how soon a rotation continues after an outage of the hook server (part of bench-plane)
+	$(RUN) pytest benchmarks/test_restart.py -s $(ARGS)
+
+.PHONY: bench-cpu bench-plane bench-webhook bench-share bench-restart bench-lanes bench-jobs bench-metacontroller bench-scale bench-fleet soak-tests soak-lanes soak-safety twin
 bench-scale: $(VENV)/.wheel ## compare what a rotation costs the hook server in clusters of 100 and of 1,000 nodes
 	$(RUN) pytest benchmarks/scale/test_scale.py -s $(ARGS)
 

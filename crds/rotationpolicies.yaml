@@ -709,6 +709,12 @@ spec:
                   type: integer
                   format: int64
                   minimum: 0
+                syncRequestedAt:
+                  description: >-
+                    The time at which a starting hook server asked Metacontroller for a sync. That sync
+                    removes this field.
+                  type: string
+                  format: date-time
                 matchedNodePools:
                   description: The number of NodePools that this policy applies to.
                   type: integer

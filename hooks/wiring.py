@@ -23,10 +23,12 @@ from hooks.admission.eviction import EvictionReview
 from hooks.app.routes import WsgiApp, create_app
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainApiClient
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.history import HistoryApi
 from hooks.cluster.preflight import is_ready, preflight
 from hooks.cluster.sweep import sweep_stale
 from hooks.cluster.verbs import Api, ApiClient
+from hooks.cluster.wake_up import wake_metacontroller
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
 from hooks.history.retention import Retention
@@ -142,6 +144,17 @@ def prepare_cluster(settings: Settings, connection: Connection, now: datetime) -
     for failure in cleanup.failures:
         log.warning("not swept", kind=failure.kind, object=failure.name, problem=failure.error)
     return None
+
+
+def resume_rotations(connection: Connection) -> None:
+    """Make Metacontroller continue the rotations in progress now. This blocks for some seconds.
+
+    A failure is only logged, because Metacontroller's periodic resync continues them too.
+    """
+    try:
+        wake_metacontroller(connection, _wall_clock)
+    except ClusterError as error:
+        get_logger().warning("sync not requested", problem=str(error))
 
 
 def _not_ready_reason(connection: Connection) -> str | None:

@@ -45,6 +45,8 @@ RIGHTS = {
     ("cluster", HOOKS, "", "persistentvolumes"): ["get"],
     ("cluster", HOOKS, "storage.k8s.io", "csinodes"): ["get"],
     ("cluster", HOOKS, "metacontroller.k8s.io", "decoratorcontrollers"): ["get"],
+    ("cluster", HOOKS, "noderotation.io", "rotationpolicies"): ["list"],
+    ("cluster", HOOKS, "noderotation.io", "rotationpolicies/status"): ["get", "patch"],
     ("cluster", HOOKS, "noderotation.io", "rotationrecords"): ["list", "create", "delete"],
     ("cluster", HOOKS, "noderotation.io", "nodeinventories"): [
         "get",

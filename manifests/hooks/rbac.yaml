@@ -110,6 +110,15 @@ rules:
     resources: [decoratorcontrollers]
     resourceNames: [graceful-drain]
     verbs: [get]
+  # At startup, the hook server finds the policy of each closed node and of each rotation in progress.
+  - apiGroups: [noderotation.io]
+    resources: [rotationpolicies]
+    verbs: [list]
+  # At startup, the hook server sets status.syncRequestedAt, so that Metacontroller continues the rotations at
+  # once. The hook server cannot change a policy's spec.
+  - apiGroups: [noderotation.io]
+    resources: [rotationpolicies/status]
+    verbs: [get, patch]
   # The hook server creates the records of the history. It lists and deletes records to apply the retention,
   # and cannot change a record.
   - apiGroups: [noderotation.io]

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import atexit
 import os
+import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, TypeVar
@@ -26,7 +27,7 @@ from hooks.server.listening import ListenError
 from hooks.server.process import run
 from hooks.settings import Only, Option, Settings, SettingsError, options_of, read_settings
 from hooks.telemetry.log import configure
-from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster
+from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster, resume_rotations
 from noderotation.console import InputError
 
 Command = TypeVar("Command", bound=Callable[..., Any])
@@ -89,6 +90,7 @@ def command(only: str | None, **flag_values: str | None) -> None:
     def load() -> WsgiApp:
         connection = connect(find_access())
         if server is None or certificates is None:
+            threading.Thread(target=resume_rotations, args=[connection], daemon=True).start()
             return build_hook_app(settings, connection, at_exit=atexit.register)
         return build_eviction_app(settings, connection, not_after=certificates.not_after)
 

@@ -45,9 +45,14 @@ _HISTORY: Final = (
     *_rule("list create delete", names.POLICY_GROUP, "rotationrecords"),
     *_rule("get list create patch delete", names.POLICY_GROUP, "nodeinventories"),
 )
+_STARTUP: Final = (
+    *_rule("list", names.POLICY_GROUP, "rotationpolicies"),
+    *_rule("get patch", names.POLICY_GROUP, "rotationpolicies/status"),
+)
 
 HOOK_SERVER: Final = (
     *_HISTORY,
+    *_STARTUP,
     *_rule("get list", _KARPENTER, "nodepools"),
     *_rule("get list patch delete", _KARPENTER, "nodeclaims"),
     *_rule("get list patch", "", "nodes"),
@@ -100,6 +105,7 @@ METACONTROLLER_FOR_DRAIN: Final = _rule(f"{_WATCH} update", "apps", "deployments
 OPTIONAL: Final = frozenset(
     (
         *_HISTORY,
+        *_STARTUP,
         *_rule("list", "autoscaling", "horizontalpodautoscalers"),
         *_rule("list", "", "services"),
         *_rule("list", "discovery.k8s.io", "endpointslices"),

@@ -11,7 +11,7 @@ import copy
 import json
 import threading
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
@@ -152,7 +152,7 @@ class StandIn:
                 reply = rule(seen)
                 if reply is not None:
                     return reply
-            return self._answer(seen)
+            return self._answer(replace(seen, path=seen.path.removesuffix("/status")))
 
     def _serves(self, collection: str) -> bool:
         """Return whether the path is a collection, either of the whole cluster or of one namespace."""

@@ -54,8 +54,6 @@ def play_the_night(
     driver.gone(third)
     stage.hooks.start()
     restarted = stage.now()
-    # Metacontroller would otherwise wait for its back-off.
-    driver.world.annotate_pool(test="restarted")
     driver.finish((first, second, third))
     last = driver.world.claims()[0]
     driver.ask_for(last)

@@ -324,6 +324,7 @@ def test_the_status_has_the_fields_that_the_docs_name() -> None:
         "observedGeneration",
         "pools",
         "rotatingNodePools",
+        "syncRequestedAt",
         "windowOpen",
     ]
     assert status["pools"]["maxItems"] == 50

@@ -159,12 +159,6 @@ def _killed_at(stage: Stage, spots: Sequence[Spot]) -> None:
     for claim, spot in zip(driver.originals, spots, strict=True):
         _kill_at(stage, partial(spot, driver, claim), partial(driver.ask_for, claim))
         stage.hooks.start()
-        old = stage.api.find_one("NodeClaim", claim)
-        if old and old["metadata"].get("deletionTimestamp") and not driver.no_placeholder():
-            # The placeholder must leave within 5 s of the delete. Metacontroller retries after 2.6 s and
-            # then after 5.1 s, so its back-off would turn a slow start of the server into a breach.
-            wake = {"metadata": {"annotations": {"noderotation-e2e/restarted": claim}}}
-            stage.api.patch("NodePool", driver.pool, wake)
         driver.finish([claim])
 
     assert driver.complaints() == []
