@@ -46,9 +46,17 @@ def review_drift_probe(view: View) -> Upkeep:
     return Upkeep(reports=(line,), events=(event,))
 
 
+def _is_newer(claim: Claim, probe: DriftProbe) -> bool:
+    """Return whether the NodeClaim was created after the probe had started."""
+    # Timestamps have whole seconds, and a probe can start in the second in which the template changes.
+    if claim.created == probe.started:
+        return claim.revision.nodepool_hash == probe.template
+    return claim.created > probe.started
+
+
 def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
     """Return the probe with what this sync has learned, or None if the record is no longer needed."""
-    newer = [claim for claim in view.obs.claims if claim.created >= probe.started]
+    newer = [claim for claim in view.obs.claims if _is_newer(claim, probe)]
     if probe.looping:
         # A change of the node class does not change the template's hash, but it shows in the next node.
         fixed = any(c.ready and not c.drifted and view.now - c.created > EARLY_DRIFT for c in newer)
