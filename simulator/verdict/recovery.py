@@ -94,6 +94,11 @@ class Recoveries:
             counts = {workload: self._ready[workload] for workload in moved if workload is not None}
             self.drains[change.name] = Drain(change.name, counts)
 
+    def is_surplus(self, world: World, pod: Object) -> bool:
+        """Return whether the workload of an unready Pod has all its replicas Ready, as during a rollout."""
+        workload = workload_of(pod)
+        return workload is not None and 0 < pods_wanted(world, workload) <= self._ready[workload]
+
     def lagging(self, world: World, drain: Drain) -> list[Workload]:
         """Return the workloads that have fewer Ready Pods than before the drain, and want more."""
         return [

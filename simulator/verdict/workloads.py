@@ -107,8 +107,9 @@ def replacement_first(case: Case) -> list[str]:
     found: list[str] = []
     moved: set[str] = set()
     made_anew: set[str] = set()
-    last = ""
+    last, recoveries = "", Recoveries(case)
     for moment in case.moments():
+        recoveries.see(moment)
         world, change = moment.world, moment.change
         if change.kind == "Pod" and change.type == "ADDED" and ("", last) in world["NodeClaim"]:
             made_anew.add(change.name)
@@ -119,6 +120,7 @@ def replacement_first(case: Case) -> list[str]:
                 if name in made_anew
                 and pod.get("status", {}).get("phase") == "Pending"
                 and moved.intersection(_workloads_of(world, pod))
+                and not recoveries.is_surplus(world, pod)
             ]
             last, moved, made_anew = change.name, workloads_on(world, node_of(change.object)), set()
     return found

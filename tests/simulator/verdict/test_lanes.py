@@ -186,6 +186,21 @@ def test_the_next_is_recreated_when_the_last_ones_pods_run() -> None:
     assert pool.said(replacement_first) == ["b was deleted although Pod moved was not running yet"]
 
 
+@pytest.mark.parametrize(("replicas", "breaches"), [(1, 0), (2, 1)])
+def test_the_extra_pod_of_a_rollout_need_not_run(replicas: int, breaches: int) -> None:
+    pool = Lanes(strategy="Recreate")
+    pool.put("Deployment", "web", metadata={"namespace": "default"}, spec={"replicas": replicas})
+    pool.pod("a", "ReplicaSet web-1")
+    pool.lane(1, "recreate", MODE)
+    pool.drain(1, "a")
+    pool.pod("c", "ReplicaSet web-1")
+    pool.put("Pod", "web-1c", status={"conditions": [{"type": "Ready", "status": "True"}]})
+    pool.pod("", "ReplicaSet web-2")
+    pool.end(1, "a")
+    pool.drain(1, "b")
+    assert len(pool.said(replacement_first)) == breaches
+
+
 @pytest.mark.parametrize(("owner", "breaches"), [("Job x", 0), ("Job y", 1)])
 def test_who_waits_for_a_workload_may_be_overtaken(owner: str, breaches: int) -> None:
     pool = Lanes()
