@@ -11,9 +11,11 @@ The guards before a delete never use a copy.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
 from datetime import datetime, timedelta
 from enum import Enum, auto
+from threading import Lock
 from typing import Any, Final, Generic, TypeAlias, TypeVar, cast
 
 from hooks.cluster.responses import Json
@@ -31,8 +33,8 @@ Value = TypeVar("Value")
 
 MAX_AGE: Final = DEFAULT_RESYNC_DELAY
 """How long a copy is kept. This also limits the wait if Metacontroller's cache has missed a change."""
-MAX_OBJECTS: Final = 1000
-"""The most objects that one sync of a NodePool leaves for the next."""
+MAX_OBJECTS: Final = 2000
+"""The most objects that the process keeps between syncs. A NodePool adds no list beyond half of that."""
 _SETTLING_TIME: Final = timedelta(seconds=1)
 
 
@@ -69,11 +71,25 @@ class Patchable(Generic[Value]):
 
 @value_class
 class Copy:
-    """The result of one read. Lists are tuples of Pods."""
+    """The result of one read."""
 
     result: Any
     read_at: datetime
     unchanged_since: datetime
+
+    @property
+    def is_list(self) -> bool:
+        """Whether the result is a tuple of Pods."""
+        return isinstance(self.result, tuple)
+
+    @property
+    def size(self) -> int:
+        """The number of objects in the result. An empty list counts as one."""
+        return max(len(self.result), 1) if self.is_list else 1
+
+    def is_kept_at(self, now: datetime) -> bool:
+        """Return whether the copy can still be of use. No request can confirm a list."""
+        return ZERO <= now - self.read_at < (POLL_DELAY if self.is_list else MAX_AGE)
 
 
 Key: TypeAlias = tuple[Subject, Hashable]
@@ -85,21 +101,25 @@ class ReadMemory:
 
     def __init__(self, obs: Observation, inherited: Copies) -> None:
         self._obs = obs
-        self._copies = {
-            key: copy for key, copy in inherited.items() if ZERO <= obs.now - copy.read_at < MAX_AGE
-        }
+        self.copies = {key: copy for key, copy in inherited.items() if copy.is_kept_at(obs.now)}
+        self._size = _size_of(self.copies)
 
     def keep(self, key: Key, result: object) -> None:
         """Replace the copy with what the API server has just returned. None means that the object is gone."""
-        now, earlier = self._obs.now, self._copies.pop(key, None)
+        now, earlier = self._obs.now, self.copies.pop(key, None)
+        self._size -= earlier.size if earlier else 0
         # The NodePool is read only to find out whether the request is outdated.
-        if result is not None and key[0] is not Subject.POOL:
-            since = earlier.unchanged_since if earlier and earlier.result == result else now
-            self._copies[key] = Copy(result, now, since)
+        if result is None or key[0] is Subject.POOL:
+            return
+        since = earlier.unchanged_since if earlier and earlier.result == result else now
+        copy = Copy(result, now, since)
+        if self._size + copy.size <= (MAX_OBJECTS // 2 if copy.is_list else MAX_OBJECTS):
+            self.copies[key] = copy
+            self._size += copy.size
 
     def for_decision(self, key: Key, trust: Trust) -> tuple[Any, datetime | None]:
         """Return a trusted copy or None. If the request cannot confirm the copy, also return its expiry."""
-        copy = self._copies.get(key)
+        copy = self.copies.get(key)
         if copy is None or trust is Trust.NONE:
             return None, None
         if self._belongs_in_request(key, copy):
@@ -111,17 +131,10 @@ class ReadMemory:
 
     def for_patch(self, key: Key) -> Patchable[Any] | None:
         """Return the copy of a Node or NodeClaim, unless it is likely to be outdated."""
-        copy = self._copies.get(key)
+        copy = self.copies.get(key)
         if copy and (copy.read_at == self._obs.now or self.for_decision(key, Trust.RECENT)[0]):
             return cast("Patchable[Any]", copy.result)
         return None
-
-    def for_next_sync(self) -> Copies:
-        """Return the copies. If they have too many objects, the oldest are left out."""
-        copies, size = dict(self._copies), sum(map(_size, self._copies.values()))
-        while size > MAX_OBJECTS:
-            size -= _size(copies.pop(next(iter(copies))))
-        return copies
 
     def _belongs_in_request(self, key: Key, copy: Copy) -> bool:
         if key[0] is Subject.NODE:
@@ -171,8 +184,30 @@ def _is_in_transition(pod: Pod) -> bool:
     )
 
 
-def _size(copy: Copy) -> int:
-    return max(len(copy.result), 1) if isinstance(copy.result, tuple) else 1
+def _size_of(copies: Copies) -> int:
+    return sum(copy.size for copy in copies.values())
+
+
+class CopyStore:
+    """Keeps the copies of each NodePool between its syncs. When full, it drops the oldest NodePool."""
+
+    def __init__(self) -> None:
+        self._pools: dict[str, tuple[Copies, int]] = {}
+        self._lock = Lock()
+
+    @contextmanager
+    def lend(self, obs: Observation) -> Iterator[ReadMemory]:
+        """Yield the memory for one sync. A sync that fails leaves no copies behind."""
+        with self._lock:
+            inherited, _ = self._pools.pop(obs.pool.uid, ({}, 0))
+        memory = ReadMemory(obs, inherited)
+        inherited.clear()
+        yield memory
+        if memory.copies:
+            with self._lock:
+                self._pools[obs.pool.uid] = (memory.copies, _size_of(memory.copies))
+                while sum(size for _, size in self._pools.values()) > MAX_OBJECTS:
+                    del self._pools[next(iter(self._pools))]
 
 
 class LaneReads:

@@ -54,6 +54,9 @@ class Decider:
         # Waiting is not harmless while a Node is out of its load balancers, which may need it back at once.
         if any(node.excluded_by_us and node.surge_for == obs.lane.anchor for node in obs.nodes):
             return Trust.NONE
+        # After a failed verification, every sync judges the workloads as they are.
+        if obs.pool.failures is not None:
+            return Trust.NONE
         # The last lane also looks for a reason to halt, which must reach the NodePool no later than another
         # lane's start or decision to delete.
         may_halt = obs.last_turn and self._changes_pool

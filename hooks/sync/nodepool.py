@@ -20,7 +20,7 @@ from typing import Final
 from hooks.cluster.apply import Applier
 from hooks.cluster.errors import OutOfTime, Unavailable
 from hooks.cluster.events import EVENT_RETRY_SYNCS, EventCache, EventRecorder
-from hooks.cluster.memory import Copies, ReadMemory
+from hooks.cluster.memory import CopyStore, ReadMemory
 from hooks.cluster.reader import ApiReader, VolumeCache
 from hooks.cluster.verbs import Api
 from hooks.lru import LRUCache
@@ -48,7 +48,6 @@ MAX_DELETE_DECISIONS: Final = 10
 
 The other lanes lose no time: the response causes the next sync, and a sync deletes only one node anyway.
 """
-_MAX_POOLS_WITH_COPIES: Final = 100
 
 
 class ExaminedCache:
@@ -100,8 +99,7 @@ class NodePoolSync:
     examined: ExaminedCache = field(default_factory=ExaminedCache)
     superseded: SupersededRequests = field(default_factory=SupersededRequests)
     volumes: VolumeCache = field(default_factory=lambda: LRUCache(LOG_CACHE_SIZE))
-    copies: LRUCache[str, Copies] = field(default_factory=lambda: LRUCache(_MAX_POOLS_WITH_COPIES))
-    """What the recent syncs of each NodePool have read, by the NodePool's UID."""
+    copies: CopyStore = field(default_factory=CopyStore)
     # The key is the NodePool's UID and the lane number. The value is the last time that the placeholder
     # Pod either existed or was not requested.
     placeholder_not_missing_at: LRUCache[tuple[str, int], datetime] = field(
@@ -124,12 +122,8 @@ class NodePoolSync:
         try:
             if self.superseded.is_superseded(obs.pool, api):
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
-            memory = ReadMemory(obs, self.copies.get(obs.pool.uid) or {})
-            # A sync that fails leaves no copies behind.
-            self.copies.discard(obs.pool.uid)
-            decisions = self._sync_lanes(lanes, api, request_id, Decider(memory))
-            if copies := memory.for_next_sync():
-                self.copies.put(obs.pool.uid, copies)
+            with self.copies.lend(obs) as memory:
+                decisions = self._sync_lanes(lanes, api, request_id, Decider(memory))
         finally:
             self.on_sync(obs, decisions)
         self.superseded.remember(obs.pool, decisions)

@@ -10,7 +10,7 @@ import pytest
 
 from hooks import names
 from hooks.cluster.errors import Unavailable
-from hooks.cluster.memory import MAX_OBJECTS, LaneReads, ReadMemory, Subject, Trust
+from hooks.cluster.memory import MAX_OBJECTS, CopyStore, LaneReads, ReadMemory, Subject, Trust
 from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.decision import Step
@@ -150,15 +150,14 @@ def _with_copies(fixture: Fixture, earlier: Fixture) -> Server:
     """Return a server for ``fixture`` that has copies of all that the API server had in ``earlier``."""
     server = Server(fixture)
     obs = server.observation()
-    memory = ReadMemory(obs, {})
-    reader = ApiReader(live_of(earlier), obs.namespace, reads=LaneReads(memory, Trust.NONE))
-    for lane in lanes_to_sync(obs):
-        decide(lane, reader)
-    for claim in obs.claims:
-        reader.claim(claim.name)
-        reader.node(claim.node_name)
-        reader.pods_on(claim.node_name)
-    server.hook.copies.put(obs.pool.uid, memory.for_next_sync())
+    with server.hook.copies.lend(obs) as memory:
+        reader = ApiReader(live_of(earlier), obs.namespace, reads=LaneReads(memory, Trust.NONE))
+        for lane in lanes_to_sync(obs):
+            decide(lane, reader)
+        for claim in obs.claims:
+            reader.claim(claim.name)
+            reader.node(claim.node_name)
+            reader.pods_on(claim.node_name)
     return server
 
 
@@ -217,8 +216,13 @@ def test_copies_from_before_a_change_can_only_prolong_a_wait(name: str) -> None:
     )
 
 
-def test_only_the_newest_copies_are_left_for_the_next_sync() -> None:
-    memory = ReadMemory(Observation(datetime.fromisoformat(EVENING), Pool("api")), {})
-    for node in "abc":
-        memory.keep((Subject.PODS_ON_NODE, node), (Pod("web"),) * (MAX_OBJECTS // 2))
-    assert [node for _, node in memory.for_next_sync()] == ["b", "c"]
+def test_the_copies_of_one_nodepool_and_of_the_process_are_bounded() -> None:
+    store = CopyStore()
+    pools = [Observation(datetime.fromisoformat(EVENING), Pool(name, uid=name)) for name in "xyz"]
+    for obs in pools:
+        with store.lend(obs) as memory:
+            for node in "aabc":
+                memory.keep((Subject.PODS_ON_NODE, node), (Pod("web"),) * (MAX_OBJECTS // 4))
+    for obs, kept in zip(pools, ([], ["a", "b"], ["a", "b"]), strict=True):
+        with store.lend(obs) as memory:
+            assert [node for _, node in memory.copies] == kept
