@@ -73,8 +73,12 @@ networkPolicy:
 # The graceful drain starts a replacement Pod before the only Pod of a Deployment is evicted (docs/drain.md).
 drain:
   enabled: false
-  # The source of the webhook's TLS certificate: "cert-manager" or "own". With "own", you must create the
-  # Secret noderotation-eviction-tls and set caBundle.
+  # The source of the webhook's TLS certificate, which is stored in the Secret noderotation-eviction-tls:
+  #   cert-manager: cert-manager issues and renews the certificate.
+  #   generated:    The chart generates a certificate for ten years, and keeps it on upgrades. This needs access
+  #                 to the cluster, which Argo CD and `helm template` lack. Helm deletes the Secret
+  #                 when you change to another source.
+  #   own:          You create the Secret and set caBundle.
   certificate: cert-manager
   # The PEM certificate of the CA that signed your own certificate. Set it with --set-file
   # drain.caBundle=ca.crt.

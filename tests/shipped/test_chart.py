@@ -64,6 +64,15 @@ def test_it_has_the_objects_of_the_manifests(
     assert found == expected
 
 
+def test_a_generated_certificate_is_installed_like_ones_own(shell: Shell) -> None:
+    values = {"token": {"create": False}}
+    found = render(shell, {**values, "drain": {**ON, "certificate": "generated"}})
+    files = found.pop("Secret/noderotation-eviction-tls")["data"]
+    assert files.keys() == {"ca.crt", "tls.crt", "tls.key"}
+    own = {**ON, "certificate": "own", "caBundle": base64.b64decode(files["ca.crt"]).decode()}
+    assert found == render(shell, {**values, "drain": own})
+
+
 def test_without_secret_access_no_controller_object_refers_to_the_token(shell: Shell) -> None:
     overlay = {
         "resources": ["../manifests", "../manifests/overlays/drain-cert-manager"],

@@ -51,9 +51,9 @@
   {{- if not ($served.Has "karpenter.sh/v1") }}
     {{- fail "The cluster does not serve the API karpenter.sh/v1. Install Karpenter 1.0 or later first." }}
   {{- else if not ($served.Has "metacontroller.k8s.io/v1alpha1") }}
-    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/install.md)." }}
-  {{- else if and $drain.enabled (ne $drain.certificate "own") (not ($served.Has "cert-manager.io/v1")) }}
-    {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=own." }}
+    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/getting-started.md)." }}
+  {{- else if and $drain.enabled (eq ($drain.certificate | default "cert-manager") "cert-manager") (not ($served.Has "cert-manager.io/v1")) }}
+    {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=generated." }}
   {{- else if and .Values.monitoring.enabled (not ($served.Has "monitoring.coreos.com/v1")) }}
     {{- fail "The Prometheus Operator is not installed in the cluster. Install the operator first, or set monitoring.enabled=false." }}
   {{- else if and .Values.policies (not ($served.Has "noderotation.io/v1alpha1")) }}

@@ -1,8 +1,16 @@
 {{- $values := .Values }}
 {{- $hostPorts := and $values.drain.enabled $values.drain.hostNetwork $values.drain.hostPorts }}
+{{- $certificate := $values.drain.certificate | default "cert-manager" }}
+{{- $caBundle := $values.drain.caBundle | default "" | b64enc }}
+{{- $found := dict "objects" list }}
 {{- $paths := list "manifests" }}
 {{- if $values.drain.enabled }}
-  {{- $paths = append $paths (eq $values.drain.certificate "own" | ternary "manifests/overlays/drain-own-certificates" "manifests/overlays/drain-cert-manager") }}
+  {{- $paths = append $paths (eq $certificate "cert-manager" | ternary "manifests/overlays/drain-cert-manager" "manifests/overlays/drain-own-certificates") }}
+  {{- if eq $certificate "generated" }}
+    {{- $secret := include "noderotation.certificateSecret" . | fromYaml }}
+    {{- $caBundle = get $secret.data "ca.crt" }}
+    {{- $_ := set $found "objects" (list $secret) }}
+  {{- end }}
   {{- if $values.drain.flowSchema }}
     {{- $paths = append $paths "manifests/overlays/drain-flowschema" }}
   {{- end }}
@@ -10,7 +18,6 @@
 {{- if $values.monitoring.enabled }}
   {{- $paths = append $paths "manifests/overlays/monitoring" }}
 {{- end }}
-{{- $found := dict "objects" list }}
 {{- range $paths }}
   {{- include "noderotation.read" (dict "files" $.Files "found" $found "path" .) }}
 {{- end }}
@@ -70,8 +77,8 @@
     {{- $_ = set .data "protectLastReplica" ($values.drain.protectLastReplica | default false | toString) }}
 
   {{- else if eq $it "ValidatingWebhookConfiguration/graceful-drain" }}
-    {{- if eq $values.drain.certificate "own" }}
-      {{- $_ := set (first .webhooks).clientConfig "caBundle" (b64enc $values.drain.caBundle) }}
+    {{- if ne $certificate "cert-manager" }}
+      {{- $_ := set (first .webhooks).clientConfig "caBundle" $caBundle }}
     {{- else }}
       {{- $_ := set .metadata.annotations "cert-manager.io/inject-ca-from" "node-rotation-system/noderotation-eviction" }}
     {{- end }}
