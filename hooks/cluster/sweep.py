@@ -139,15 +139,7 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     The Pods are the placeholders in ``namespace``. Raise ControllerStillInstalled if noderotation's
     DecoratorController exists, unless ``dry_run`` is set.
     """
-    # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
-    # up, the ClusterError is passed on to the caller.
-    if not dry_run and is_controller_installed(connection):
-        raise ControllerStillInstalled(
-            f"DecoratorController {names.DECORATOR_CONTROLLER} still exists and would undo the "
-            "sweep. Delete the DecoratorController first: kubectl delete decoratorcontroller"
-            f" {names.DECORATOR_CONTROLLER}"
-        )
-    editor = BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
+    editor = _uninstall_editor(connection, names.DECORATOR_CONTROLLER, dry_run=dry_run)
     # Clean the NodePools first, each with a single patch.
     _remove_annotations(editor, NODEPOOL, POOL_KEYS)
     for pod in editor.list_with_keys(POD, MARKER_KEYS, namespace) or []:
@@ -155,6 +147,33 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
         editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
     _remove_annotations(editor, NODECLAIM, CLAIM_KEYS)
+    _remove_drain_annotations(editor)
+    return _result(editor)
+
+
+def sweep_graceful_drain(connection: Connection, *, dry_run: bool = False) -> SweepResult:
+    """Remove only the annotations of the graceful drain, and leave the rotations alone.
+
+    Raise ControllerStillInstalled if the graceful drain's DecoratorController exists, unless ``dry_run``
+    is set.
+    """
+    editor = _uninstall_editor(connection, names.DRAIN_CONTROLLER, dry_run=dry_run)
+    _remove_drain_annotations(editor)
+    return _result(editor)
+
+
+def _uninstall_editor(connection: Connection, controller: str, *, dry_run: bool) -> BulkEditor:
+    # An installed controller would undo the cleanup. If the DecoratorController cannot be looked
+    # up, the ClusterError is passed on to the caller.
+    if not dry_run and is_controller_installed(connection, controller):
+        raise ControllerStillInstalled(
+            f"DecoratorController {controller} still exists and would undo the sweep. Delete the "
+            f"DecoratorController first: kubectl delete decoratorcontroller {controller}"
+        )
+    return BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
+
+
+def _remove_drain_annotations(editor: BulkEditor) -> None:
     # Only the uninstall cleans up Deployments and ReplicaSets. The hook server has no permission to
     # list them, and their annotations may still be in use when the hook server starts.
     # The Deployment controller copies a Deployment's annotations to its ReplicaSets and never
@@ -162,13 +181,12 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     for kind in (DEPLOYMENT, REPLICASET):
         # The annotations are removed even during a rollout. Kubernetes continues that rollout.
         _remove_annotations(editor, kind, DRAIN_KEYS)
-    return _result(editor)
 
 
-def is_controller_installed(connection: Connection) -> bool:
-    """Return whether noderotation's DecoratorController for NodePools exists in the cluster."""
+def is_controller_installed(connection: Connection, name: str) -> bool:
+    """Return whether the DecoratorController ``name`` exists in the cluster."""
     try:
-        connection.get(DECORATORCONTROLLERS.object_path(names.DECORATOR_CONTROLLER))
+        connection.get(DECORATORCONTROLLERS.object_path(name))
     except (NotFound, NotServed):
         return False
     return True

@@ -10,7 +10,7 @@ import click
 
 from hooks import names
 from hooks.cluster.bulk import Change, Failure
-from hooks.cluster.sweep import is_controller_installed
+from hooks.cluster.sweep import is_controller_installed, sweep_graceful_drain
 from noderotation.console import print_result
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -28,27 +28,41 @@ from noderotation.inputs.access import Access
         "make Karpenter provision replacement nodes."
     ),
 )
+@click.option(
+    "--only-graceful-drain",
+    is_flag=True,
+    help=(
+        "Remove only the graceful drain's annotations, after you have uninstalled the graceful "
+        "drain. The DecoratorController node-rotation can stay, and rotations continue."
+    ),
+)
 @cluster_flags
-def command(*, dry_run: bool, namespace: str, access: Access, output: str) -> None:
+def command(
+    *, dry_run: bool, only_graceful_drain: bool, namespace: str, access: Access, output: str
+) -> None:
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
     Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
     the Metacontroller object that runs noderotation. The command changes nothing while that object exists.
 
-    The command also removes the eviction webhook's annotations from Deployments and ReplicaSets, even
+    The command also removes the graceful drain's annotations from Deployments and ReplicaSets, even
     during a rollout. The rollout continues, but the old Pod can then be evicted. Delete the webhook first,
     or the webhook will add the annotations again.
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
     """
+    controller = names.DRAIN_CONTROLLER if only_graceful_drain else names.DECORATOR_CONTROLLER
     with access.connect() as cluster:
-        if dry_run and is_controller_installed(cluster.connection):
+        if dry_run and is_controller_installed(cluster.connection, controller):
             click.echo(
-                f"DecoratorController {names.DECORATOR_CONTROLLER} still exists. Delete it before "
+                f"DecoratorController {controller} still exists. Delete it before "
                 "you run sweep without --dry-run.",
                 err=True,
             )
-        result = cluster.sweep(namespace, dry_run=dry_run)
+        if only_graceful_drain:
+            result = sweep_graceful_drain(cluster.connection, dry_run=dry_run)
+        else:
+            result = cluster.sweep(namespace, dry_run=dry_run)
     removed = [_as_json(change) for change in result.changes]
     lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
     print_result(output, {"removed": removed}, "\n".join(lines) or "There is nothing to remove.")

@@ -135,6 +135,21 @@ def test_it_refuses_while_the_controller_exists(installed: StandIn, run: Run) ->
     assert installed.writes() == []
 
 
+def test_the_graceful_drain_is_swept_alone_once_it_is_uninstalled(
+    installed: StandIn, run: Run
+) -> None:
+    for name in ("node-rotation", "graceful-drain"):
+        installed.put(CONTROLLERS, {"metadata": {"name": name}})
+    for flags, status in (((), 1), (("--dry-run",), 0)):
+        done = run("sweep", "--only-graceful-drain", *flags)
+        assert (done.exit_code, installed.writes()) == (status, [])
+        assert "DecoratorController graceful-drain still exists" in done.stderr
+    del installed.objects[f"{CONTROLLERS}/graceful-drain"]
+    done = run("sweep", "--only-graceful-drain")
+    assert (done.exit_code, done.stdout) == (0, f"Deployment shop/web: {TRACKING} removed\n")
+    assert len(installed.writes()) == 1
+
+
 def test_what_could_not_be_removed_is_said(installed: StandIn, run: Run) -> None:
     installed.rules.append(forbidding("PATCH", f"{NODES}/old"))
     done = run("sweep", "--output", "json")

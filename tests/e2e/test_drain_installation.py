@@ -98,6 +98,7 @@ def shell(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> Shel
     deployment.write_text(deployment.read_text().replace("  replicas: 2\n", "  replicas: 0\n"))
     (folder / "bin").mkdir()
     (folder / "bin" / "kubectl").symlink_to(programs(lambda _: None)["kubectl"])
+    (folder / "bin" / "noderotation").symlink_to(command()[0])
     path = f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
     return Shell(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(plane.kubeconfig)})
 
