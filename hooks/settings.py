@@ -397,7 +397,7 @@ OPTIONS: Final = (
     Option(
         "rollout_timeout",
         "10m",
-        "The longest time for which the eviction webhook delays the eviction of a Deployment's "
+        "The longest time for which the graceful drain delays the eviction of a Deployment's "
         "only Pod while the "
         "replacement Pod starts.",
         _parse_rollout_timeout,
@@ -405,14 +405,14 @@ OPTIONS: Final = (
     Option(
         "enabled_annotation",
         "",
-        "An annotation key. If set, the eviction webhook protects only the Deployments that opt "
+        "An annotation key. If set, the graceful drain protects only the Deployments that opt "
         "in with this annotation. By default, Deployments do not need to opt in.",
         _parse_enabled_annotation,
     ),
     Option(
         "protect_last_replica",
         "false",
-        "If true, the eviction webhook also keeps one Pod of a Deployment with several replicas "
+        "If true, the graceful drain also keeps one Pod of a Deployment with several replicas "
         "until another Pod is available outside the drain.",
         _parse_switch,
     ),

@@ -9,7 +9,10 @@ from pathlib import Path
 import pytest
 import yaml
 
+from hooks.drain.consequences import PROBE_ANSWER
+from hooks.names import PROBE_POD
 from simulator.verdict.queries import ANCHOR, annotation
+from tests.e2e.control_plane import ControlPlane
 from tests.e2e.programs import source
 from tests.e2e.world import World
 from tests.manifest_files import HOOKS, SYSTEM
@@ -21,6 +24,7 @@ START, HELM, INSTALL = "docs/getting-started.md", "docs/helm.md", "docs/install.
 SECURITY = "docs/security.md"
 AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"
 LONGEST = 180.0
+POLICY = "rotpol/nightly"
 CRD = "crd/rotationpolicies.noderotation.io"
 
 
@@ -61,14 +65,22 @@ class Trial:
         quota = self.world.api.get("ResourceQuota", "hold", SYSTEM)
         return bool(quota.get("status", {}).get("hard"))
 
+    def configure(self) -> None:
+        """Follow Get started, and verify the policy and the disruption budget of the README's figures."""
+        self.world.await_settled()
+        budgets = self.world.pool()["spec"]["disruption"]["budgets"]
+        self.user.follow(START, "Write a policy")
+        self.user.follow(START, "Block Karpenter's drift")
+        blocking = {"nodes": "0", "reasons": ["Drifted"]}
+        assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, blocking]
+        written = yaml.safe_load(self.user.run(f"kubectl apply view-last-applied {POLICY}"))
+        assert written["spec"].keys() == {"nodePoolSelector", "maintenanceWindows"}
+
     def begin(self) -> str:
         """Start a rotation that waits for its successor; returns its NodeClaim."""
-        self.world.await_settled()
         (old,) = self.world.claims()
         self.hold(held=True)
         wait_until("the quota is in force", self.is_held, LONGEST)
-        self.user.run("cat >policy.yaml", *blocks(START, "yaml", "Write a policy"))
-        self.user.follow(START, "Write a policy")
         self.user.follow(START, "See a rotation now")
         wait_until("a cordon", lambda: "unschedulable" in self.world.node_of(old)["spec"], LONGEST)
         return old
@@ -87,19 +99,25 @@ def await_kinds(user: Shell) -> None:
 
 @pytest.fixture(scope="module")
 def trial(kubelet: Kubelet, user: Shell, world: World) -> Trial:
-    user.run(blocks(START, "sh", "Install it")[1])
+    user.follow(START, "Install Metacontroller")
     await_kinds(user)
     return Trial(user, world, kubelet)
 
 
-def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(trial: Trial) -> None:
+def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(
+    trial: Trial, plane: ControlPlane
+) -> None:
     user, world = trial.user, trial.world
-    install = blocks(START, "sh", "Install it")[2].strip()
+    install = blocks(START, "sh", "Install noderotation")[0].strip()
     policies = {"policies": yaml.safe_load(*blocks(HELM, "yaml", "Values"))["policies"]}
     user.run("cat >values.yaml", yaml.safe_dump(policies))
     with pytest.raises(Failed, match="Install with --set policies=null"):
         user.run(f"{install} -f values.yaml")
-    user.run(f"{install} -f values.yaml --set policies=null")
+    user.run(f"{install} -f values.yaml --set policies=null --dry-run=server")
+    user.run(install)
+    trial.configure()
+    verify_graceful_drain(user)
+    verify_by_doctor(user, plane)
     old = trial.begin()
 
     process = Path(f"/proc/{trial.kubelet.running[HOOKS][1].pid}")
@@ -126,6 +144,46 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(trial: Tri
     )
 
 
+def verify_graceful_drain(user: Shell) -> None:
+    # KWOK reports the webhook's Pods as Ready before their process has started.
+    path = f"/api/v1/namespaces/default/pods/{PROBE_POD}/eviction?dryRun=All"
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE_POD}}
+    probe = f"kubectl create --raw '{path}' -f - 2>&1 || true", json.dumps(eviction)
+    wait_until("the webhook answers", lambda: PROBE_ANSWER in user.run(*probe), LONGEST)
+    (commands,) = blocks(INSTALL, "sh", "Does the graceful drain work?")
+    assert "is delayed while a rolling restart" in user.run(f"set +e; exec 2>&1; {commands}")
+
+
+def verify_by_doctor(user: Shell, plane: ControlPlane) -> None:
+    """Run doctor without the permission for ``pods/proxy``, because KWOK's Pod addresses are made up."""
+    versions = user.run("kubectl api-versions").split()
+    groups = sorted({one.partition("/")[0] for one in versions if "/" in one})
+    core = user.run("kubectl api-resources --api-group= --output=name").split()
+    role = {
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": "ClusterRole",
+        "metadata": {"name": "doctor"},
+        "rules": [
+            {"apiGroups": groups, "resources": ["*"], "verbs": ["*"]},
+            {"apiGroups": [""], "resources": [*core, "pods/eviction"], "verbs": ["*"]},
+        ],
+    }
+    plane.api.apply_objects(role)
+    user.run(
+        "kubectl create serviceaccount doctor;"
+        "kubectl create clusterrolebinding doctor --clusterrole=doctor --serviceaccount=default:doctor"
+    )
+    config = plane.credentials.kubeconfig_of("doctor", user.run("kubectl create token doctor"))
+    (command,) = blocks(START, "sh", "Verify the installation")
+    report = json.loads(user.run(f"KUBECONFIG={config} {command.strip()} --output json || true"))
+    checks = {one["check"]: one["status"] for one in report["checks"]}
+    assert checks.keys() >= {"eviction-webhook", "policy-status", "nodeclaim-delete"}
+    # Without the proxy, doctor cannot see that calls succeed now, so it cannot dismiss the calls that
+    # failed before the hook server had started. The StatefulSet in upstream.yaml has no real image.
+    undecidable = {"hook-calls", "sync-errors", "metacontroller-image"}
+    assert {checks[name] for name in checks.keys() - undecidable} == {"passed"}, report
+
+
 def sync_from_git(trial: Trial) -> None:
     pool = trial.world.pool()
     ours = {
@@ -137,7 +195,7 @@ def sync_from_git(trial: Trial) -> None:
     for way in ("--server-side --force-conflicts --field-manager=gitops", "--server-side=false"):
         # Git gains an annotation, and loses its last one.
         for more in ({"annotations": {"team": "a"}}, {}):
-            in_git["metadata"] = {"name": "api", "labels": pool["metadata"]["labels"], **more}
+            in_git["metadata"] = {"name": "api", "labels": {"workload": "api"}, **more}
             applied = json.loads(
                 trial.user.run(f"kubectl apply {way} -o json -f -", json.dumps(in_git))
             )
@@ -149,16 +207,20 @@ def sync_from_git(trial: Trial) -> None:
 
 
 def upgrade_and_roll_back(user: Shell) -> None:
-    token = f"kubectl -n {SYSTEM} get secret noderotation-hook-token -o jsonpath={{.data.token}}"
+    credentials = (
+        f"kubectl -n {SYSTEM} get secret/noderotation-hook-token secret/noderotation-eviction-tls"
+        " validatingwebhookconfiguration/graceful-drain -o 'jsonpath={..data}{..caBundle}'"
+    )
     state = f"kubectl get {CRD} -o jsonpath={{.spec.names.shortNames}}; kubectl get rotpol -o name"
-    first, before = user.run(token), user.run(state)
+    first, before = user.run(credentials), user.run(state)
+    assert all(key in first for key in ('"token"', '"tls.key"'))
     user.run("sed -i 's/shortNames: .rotpol/&, newer/' crds/rotationpolicies.yaml")
     (upgrade,) = blocks(HELM, "sh", "Upgrading")
     user.run(f"{upgrade.strip()} -f values.yaml --set image.tag=newer; git checkout crds")
     assert all(word in user.run(state) for word in ("newer", "/batch"))
-    assert user.run(token) == first
+    assert user.run(credentials) == first
     user.follow(HELM, "Rolling back")
-    assert (user.run(token), user.run(state)) == (first, before)
+    assert (user.run(credentials), user.run(state)) == (first, before)
 
 
 def test_metacontroller_is_no_administrator(trial: Trial) -> None:
@@ -170,6 +232,7 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
     user.follow(INSTALL, "With kustomize")
     user.follow(INSTALL, "Does it work?")
+    trial.configure()
     old = trial.begin()
     user.follow(INSTALL, "Upgrading")
     take_secret_access_away(trial)
@@ -224,8 +287,8 @@ def admit(user: Shell, block: str) -> None:
             case {"kind": _}:
                 judge = "kubectl apply --dry-run=server --validate=strict -f -"
             case {"spec": spec}:
-                kind = "nodepool" if spec.keys() & {"disruption", "template"} else "rotpol"
-                judge = f"kubectl patch {kind} api --dry-run=server --warnings-as-errors"
+                target = "nodepool/api" if spec.keys() & {"disruption", "template"} else POLICY
+                judge = f"kubectl patch {target} --dry-run=server --warnings-as-errors"
                 judge += " --type=merge --patch-file=/dev/stdin"
             case _:
                 judge = "helm template charts/noderotation -f -"
