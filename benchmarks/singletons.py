@@ -7,9 +7,10 @@ ordinary workloads, since each review reads all three.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from itertools import count
 from typing import Any, Final
 
 from hooks.cluster.connection import Connection
@@ -44,8 +45,8 @@ class Singleton:
         return cls(deployment, replicaset, f"{replicaset}-{number:05d}")
 
 
-def create(connection: Connection, count: int) -> list[Singleton]:
-    """Create so many of them; ``connection`` is an administrator's."""
+def supply(connection: Connection, batch: int) -> Iterator[Singleton]:
+    """Yield any number of them, created ``batch`` at a time; ``connection`` is an administrator's."""
     connection.create(
         "/api/v1/namespaces",
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}},
@@ -64,10 +65,11 @@ def create(connection: Connection, count: int) -> list[Singleton]:
             "spec": {"unschedulable": True},
         },
     )
-    singletons = [Singleton.numbered(number) for number in range(count)]
-    with ThreadPoolExecutor(WRITERS) as threads:
-        _all(threads.submit(_create_one, connection, one) for one in singletons)
-    return singletons
+    for first in count(0, batch):
+        singletons = [Singleton.numbered(first + number) for number in range(batch)]
+        with ThreadPoolExecutor(WRITERS) as threads:
+            _all(threads.submit(_create_one, connection, one) for one in singletons)
+        yield from singletons
 
 
 def _all(under_way: Iterable[Any]) -> None:

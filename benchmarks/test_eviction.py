@@ -10,17 +10,19 @@ That rate is half of the highest rate that the direct reads and patches sustain.
 time at which the call was due. ``--brief`` uses fewer Deployments and two rounds, with the same bounds.
 
 The speed of a virtual machine can change by a factor of two within a minute. The loads therefore take turns
-every few Deployments, and the rate is measured again throughout the run.
+every few Deployments, and the rate is measured again throughout the run. If the machine has slowed down
+during a turn, its loads had more than half of the highest rate, and all of them are repeated.
 """
 
 from __future__ import annotations
 
 import json
+import math
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 from uuid import uuid4
 
@@ -29,7 +31,7 @@ import pytest
 from benchmarks.load import Latencies, Timed, highest_rate, run
 from benchmarks.plane import BarePlane
 from benchmarks.runs import BUILDING, require_below
-from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, create
+from benchmarks.singletons import NAMESPACE, NODE, PODS, Singleton, supply
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.drain import DrainApiClient
@@ -48,8 +50,8 @@ CALLERS: Final = 16
 """The number of concurrent callers in a probe, which measures the highest rate for one second."""
 FIRST_PROBES: Final = 5
 """The number of probes before the first turn. Each turn is followed by one more."""
-WARM_UP: Final = 16
-"""The number of reviews, and of evictions, that open the connections before anything is measured."""
+SLOWED: Final = 0.9
+"""A turn is repeated if the probe after it lowers the rate below this share. No latency has a say in that."""
 BOUNDS: Final = {
     "p50 / reads": 3.0,
     "p99 / direct, reading": 2.0,
@@ -91,6 +93,13 @@ def ask(post: Callable[[bytes], bytes], reviews: Mapping[str, bytes], one: Singl
     """Send the Pod's review to the webhook itself, and return what the answer says."""
     answer = json.loads(post(reviews[one.pod]))["response"]
     return EVICTED if answer["allowed"] else DENIED + str(answer["status"]["message"])
+
+
+def asking(
+    post: Callable[[bytes], bytes], singletons: Sequence[Singleton]
+) -> Callable[[Singleton], str]:
+    """Return :func:`ask` for these Pods. Building their reviews must not count as the webhook's time."""
+    return partial(ask, post, {one.pod: review_of(one) for one in singletons})
 
 
 def read(connection: Connection, one: Singleton) -> str:
@@ -152,6 +161,11 @@ class Arm:
         """The calls of all rounds."""
         return self.patching + self.reading
 
+    def add(self, turn: Arm) -> None:
+        """Add the calls of one turn."""
+        self.patching += turn.patching
+        self.reading += turn.reading
+
 
 @dataclass(slots=True)
 class Measured:
@@ -203,34 +217,38 @@ def measure(plane: BarePlane, deployments: int, rounds: int) -> Measured:
         plane.as_eviction_server() as reader,
         plane.as_api_server() as post,
     ):
-        created = create(admin, 2 * deployments + 2 * WARM_UP + CALLERS)
-        # Building a review must not count as the webhook's time.
-        singletons, reviews = iter(created), {one.pod: review_of(one) for one in created}
+        more = supply(admin, 2 * TURN)
+        singletons = chain([*islice(more, 2 * deployments + 3 * CALLERS)], more)
         spare, measured = [*islice(singletons, CALLERS)], Measured()
         wait_until("the webhook is called", lambda: is_asked(plane, admin, spare[0]), 30)
         print(f"\nload average before: {os.getloadavg()[0]:.1f}")
-        asking, evicting = partial(ask, post, reviews), partial(evict, admin)
-        probes = rates(reader, spare)
-        # The probes open the connections of the direct calls. A burst does the same for the other loads.
-        rate = next(probes)
-        for call in (asking, evicting):
-            load(call, [*islice(singletons, WARM_UP)], 2 * rate)
+        evicting, probes = partial(evict, admin), rates(reader, spare)
+        # The probes open the connections of the direct calls. A burst opens as many for the other loads.
+        rate, warming = next(probes), [*islice(singletons, CALLERS)]
+        load(asking(post, warming), warming, math.inf)
+        load(evicting, [*islice(singletons, CALLERS)], math.inf)
         plane.collect_garbage()
-        for _ in range(deployments // TURN):
-            measured.rates.append(rate)
+        while len(measured.rates) < deployments // TURN:
             evicted, asked = [*islice(singletons, TURN)], [*islice(singletons, TURN)]
             # The evictions come first, so that no ratio includes what the server does after its pause.
-            for arm, call, some in (
-                (measured.evictions, evicting, evicted),
-                (measured.reviews, asking, asked),
-            ):
-                arm.patching += denials(call, some, rate)
-                arm.reading += denials(call, some * (rounds - 1), rate)
+            evictions, reviews = (
+                Arm(denials(call, some, rate), denials(call, some * (rounds - 1), rate))
+                for call, some in ((evicting, evicted), (asking(post, asked), asked))
+            )
             with plane.webhook_paused():
-                measured.direct.patching += load(partial(read_and_patch, reader), asked, rate)
-                measured.direct.reading += load(partial(read, reader), asked * (rounds - 1), rate)
+                direct = Arm(
+                    load(partial(read_and_patch, reader), asked, rate),
+                    load(partial(read, reader), asked * (rounds - 1), rate),
+                )
                 plane.collect_garbage()
-                rate = next(probes)
+                used, rate = rate, next(probes)
+            if rate < SLOWED * used:
+                print(f"Repeating a turn, because the rate fell from {used:.0f} to {rate:.0f}.")
+                continue
+            measured.rates.append(used)
+            measured.direct.add(direct)
+            measured.reviews.add(reviews)
+            measured.evictions.add(evictions)
     return measured
 
 
