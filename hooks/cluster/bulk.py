@@ -17,7 +17,7 @@ from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
 from hooks.values import value_class
 
-_SMALL_PAGES: Final = {"limit": "100"}
+_SMALL_PAGES: Final = {"limit": "50"}
 """The page size of a sweep's lists. Nodes are large, and the API cannot select them by annotation."""
 
 

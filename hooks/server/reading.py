@@ -46,7 +46,7 @@ class BufferedRequest:
 
     def __init__(self, data: bytearray, arrival: float) -> None:
         self.arrival = arrival
-        self._data = data
+        self._data = memoryview(data)
 
     @property
     def unread(self) -> int:
@@ -66,8 +66,8 @@ class BufferedRequest:
                 ECONNRESET, "The request is incomplete, and the server does not wait for the rest."
             )
         piece = bytes(self._data[:PARSER_READ_BYTES])
-        # This frees the buffer while the application builds its own copy of the body.
-        del self._data[:PARSER_READ_BYTES]
+        # Even an empty slice would keep the whole buffer in memory while the request is handled.
+        self._data = self._data[PARSER_READ_BYTES:] or memoryview(b"")
         return piece
 
     def rest(self) -> bytes:

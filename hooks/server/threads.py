@@ -10,6 +10,7 @@ from __future__ import annotations
 import gc
 import socket
 import ssl
+import sys
 from collections.abc import Callable, Iterable
 from errno import EPIPE
 from functools import partial
@@ -23,7 +24,7 @@ from typing_extensions import override
 from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
 from hooks.server.background import BackgroundTasks
 from hooks.server.error_responses import build_error_response
-from hooks.server.reading import BufferedRequest
+from hooks.server.reading import PARSER_READ_BYTES, BufferedRequest
 
 WRITE_TIME: Final = 10.0
 """The seconds that one write of a response may wait for the client before the connection is dropped."""
@@ -158,7 +159,12 @@ class Body:
 
         Raise OSError if the body is truncated, and ValueError if its framing is malformed.
         """
+        # For one large read, gunicorn grows several buffers, which leave holes in the heap.
+        pieces, left = [], size if size >= 0 else sys.maxsize
         try:
-            return self._stream.read(size)
+            while left and (piece := self._stream.read(min(left, PARSER_READ_BYTES))):
+                pieces.append(piece)
+                left -= len(piece)
         except ParseException as error:
             raise ValueError(str(error)) from error
+        return b"".join(pieces)

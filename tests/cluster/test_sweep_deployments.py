@@ -84,7 +84,7 @@ def test_a_long_list_comes_page_by_page(drained: StandIn, connection: Connection
     drained.page = 2
     assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
     pages = [seen.query for seen in drained.seen if seen.path == DEPLOYMENTS]
-    assert pages == [{"limit": "100"}, {"limit": "100", "continue": "2"}]
+    assert pages == [{"limit": "50"}, {"limit": "50", "continue": "2"}]
 
 
 def test_a_dry_run_tells_the_same_and_writes_nothing(
