@@ -103,6 +103,7 @@ class ReadMemory:
         self._obs = obs
         self.copies = {key: copy for key, copy in inherited.items() if copy.is_kept_at(obs.now)}
         self._size = _size_of(self.copies)
+        self._own: set[Key] = set()
 
     def keep(self, key: Key, result: object) -> None:
         """Replace the copy with what the API server has just returned. None means that the object is gone."""
@@ -116,9 +117,10 @@ class ReadMemory:
         if self._size + copy.size <= (MAX_OBJECTS // 2 if copy.is_list else MAX_OBJECTS):
             self.copies[key] = copy
             self._size += copy.size
+            self._own.add(key)
 
     def for_decision(self, key: Key, trust: Trust) -> tuple[Any, datetime | None]:
-        """Return a trusted copy or None. If the request cannot confirm the copy, also return its expiry."""
+        """Return a trusted copy or None. If a later sync must check the copy, also return its expiry."""
         copy = self.copies.get(key)
         if copy is None or trust is Trust.NONE:
             return None, None
@@ -126,7 +128,8 @@ class ReadMemory:
             return copy.result if self._matches_request(key, copy) else None, None
         expiry = self._expiry(key, copy)
         if trust is Trust.RECENT and self._obs.now < expiry:
-            return copy.result, expiry
+            # What an earlier lane has just read needs no further sync, which would only ask for the next.
+            return copy.result, None if key in self._own else expiry
         return None, None
 
     def for_patch(self, key: Key) -> Patchable[Any] | None:

@@ -1,8 +1,8 @@
 """Chooses which earlier reads the decisions of a NodePool sync may reuse.
 
 Most syncs of a rotation only find that it must keep waiting. A lane therefore decides from the copies in
-:mod:`hooks.cluster.memory` first. If that decision would change anything, the lane discards it and decides
-again from live reads.
+:mod:`hooks.cluster.memory` first. If that decision would change anything or emit a new Event, the lane
+discards it and decides again from live reads.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from hooks.cluster.events import EventCache
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.memory import LaneReads, ReadMemory, Trust
 from hooks.cluster.reader import ApiReader
@@ -28,9 +29,10 @@ _PLAIN_DELETE: Final = (PatchClaim, DeleteRotatedClaim, DeletePlaceholder)
 class Decider:
     """Makes the decisions of one sync, one lane after the other."""
 
-    def __init__(self, memory: ReadMemory) -> None:
+    def __init__(self, memory: ReadMemory, events: EventCache) -> None:
         self.memory = memory
         self.shared = SharedLists()
+        self._events = events
         self._changes_pool = False
 
     def decide(self, obs: Observation, reader: ApiReader) -> Decision:
@@ -41,7 +43,7 @@ class Decider:
         reads = LaneReads(self.memory, self._trust(obs, deletes=deletes))
         reader = replace(reader, shared=lists, reads=reads)
         decision = decide(obs, reader)
-        if reads.has_used_copies and not _is_harmless(obs, decision):
+        if reads.has_used_copies and not _is_harmless(obs, decision, self._events):
             reads.trust = Trust.NONE
             decision = decide(obs, reader)
         elif reads.expiry - obs.now < decision.resync_after:
@@ -57,14 +59,20 @@ class Decider:
         # After a failed verification, every sync judges the workloads as they are.
         if obs.pool.failures is not None:
             return Trust.NONE
+        # A Pod that crashes during a soak may be Ready again before a copy expires.
+        if obs.last_turn and any(e.verifying and e.verifying.recovered for e in obs.pool.lanes):
+            return Trust.CONFIRMED
         # The last lane also looks for a reason to halt, which must reach the NodePool no later than another
         # lane's start or decision to delete.
         may_halt = obs.last_turn and self._changes_pool
         return Trust.CONFIRMED if deletes or may_halt else Trust.RECENT
 
 
-def _is_harmless(obs: Observation, decision: Decision) -> bool:
+def _is_harmless(obs: Observation, decision: Decision, events: EventCache) -> bool:
     """Return whether the decision may rest on outdated copies."""
+    # An Event is created only once, so no later sync could correct it.
+    if not all(events.is_done(event.name) for event in decision.events):
+        return False
     # The reason for skipping a node is cached in turn, so it must be current unless it is checked again soon.
     rechecks = (each.keep_until or each.recheck_at or NEVER for each in decision.examined.values())
     if decision.annotations or any(at - obs.now > SHORT_RESYNC_DELAY for at in rechecks):

@@ -123,7 +123,7 @@ class NodePoolSync:
             if self.superseded.is_superseded(obs.pool, api):
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
             with self.copies.lend(obs) as memory:
-                decisions = self._sync_lanes(lanes, api, request_id, Decider(memory))
+                decisions = self._sync_lanes(lanes, api, request_id, Decider(memory, self.events))
         finally:
             self.on_sync(obs, decisions)
         self.superseded.remember(obs.pool, decisions)

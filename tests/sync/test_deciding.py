@@ -81,6 +81,29 @@ def test_a_sync_between_two_polls_reads_nothing_and_does_not_delay_the_next(
     assert waiting.step is Step.DECIDE_DELETE
 
 
+def test_lanes_that_share_a_read_do_not_make_a_long_drain_poll() -> None:
+    server = Server(load(NODEPOOL, "unevicted-pod-is-not-broken-by-the-drain"))
+    annotations = server.fixture.request["object"]["metadata"]["annotations"]
+    annotations |= server.sync().get("annotations", {})
+    assert len(lanes_to_sync(server.observation())) == 2
+    assert server.sync(after=60)["resyncAfterSeconds"] == 60
+    # A sync in between uses copies, so it polls until the last of them has expired.
+    delays = [1]
+    while sum(delays) <= 10:
+        delays.append(server.sync(after=delays[-1])["resyncAfterSeconds"])
+    assert delays[-1] == 60
+
+
+def test_a_copy_hides_no_crash_during_a_soak() -> None:
+    server = Server(load(NODEPOOL, "pod-fails-during-the-soak"))
+    (ready,) = server.live.objects[POD]["default/web-4"]["status"]["conditions"]
+    ready |= {"status": "True", "lastTransitionTime": "2026-11-29T20:12:00Z"}
+    for after in (0, 2):
+        assert "annotations" not in server.sync(after)
+    ready["status"] = "False"
+    assert server.sync(after=1) == server.fixture.expected["answer"]
+
+
 def test_a_decision_that_acts_reads_the_same_as_a_new_process(waiting: Server) -> None:
     new = Server(waiting.fixture)
     for server in (new, waiting):
@@ -137,7 +160,7 @@ def test_the_last_lane_needs_confirmed_copies_once_another_lane_acts(
         Server(load(NODEPOOL, "recreate-starts")),
     )
     obs, reader = server.observation(), ApiReader(server.live, names.NAMESPACE)
-    decider = Decider(ReadMemory(obs, {}))
+    decider = Decider(ReadMemory(obs, {}), server.hook.events)
     if another_lane_acts:
         decider.decide(starting.observation(), ApiReader(starting.live, names.NAMESPACE))
     decider.decide(obs, reader)
@@ -204,7 +227,7 @@ def test_copies_from_before_a_change_can_only_prolong_a_wait(name: str) -> None:
             node["metadata"]["resourceVersion"] = "1"
     server = _with_copies(fixture, earlier)
     answer, expected = server.sync(), fixture.expected
-    unexpected = [w for w in server.live.writes if "event" not in w and w not in expected["writes"]]
+    unexpected = [w for w in server.live.writes if w not in expected["writes"]]
     # The step `delete` marks the NodeClaim before its guard refuses, and the next sync undoes that.
     assert [[op["value"] for op in write["ops"][1:]] for write in unexpected] in (
         [],
