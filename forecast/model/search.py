@@ -34,6 +34,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.due import fallback_applies, mode_for
 from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.selection.order import unhurried_claims, widest_workloads_first
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection, choose
 from hooks.rotation.successor.nodepool_limits import (
     exceeded_limits,
@@ -99,7 +100,14 @@ class _Search(Search):
 
     def select(self, queue: Iterable[SimulatedNode], ignore: Ignore) -> Selection:
         nodes = self._sync.cluster.simulated_nodes
-        found = self.run(self._eligible(queue), lambda c: self._cannot_be_replaced(c) or ignore(c))
+        unhurried = unhurried_claims(self._situation, (node.claim for node in queue))
+        workloads = {claim.name: nodes[claim.name].load.workloads for claim in unhurried}
+        if workloads:
+            claims = widest_workloads_first([node.claim for node in queue], workloads)
+            queue = [nodes[claim.name] for claim in claims]
+        found = self.run(
+            self._eligible(queue), lambda c: self._cannot_be_replaced(c) or ignore(c), workloads
+        )
         self._sync.skipped += ((nodes[claim.name], why) for claim, why in found.blocked)
         return found
 

@@ -14,6 +14,7 @@ from simulator.verdict.deadlines import deadline_of
 from simulator.verdict.history import Moment, Object
 from simulator.verdict.policies import cooldown, parallelism, specs_over
 from simulator.verdict.queries import (
+    FOR_DRIFT,
     STATE,
     SURGE_FOR,
     VERIFICATION_FAILED,
@@ -23,6 +24,7 @@ from simulator.verdict.queries import (
     is_forbidden,
     is_leaving,
     is_ready,
+    lane_key,
     node_of,
     of_pool,
     record_in,
@@ -58,7 +60,7 @@ def earliest_first(case: Case) -> list[str]:
     A NodeClaim may be skipped if it has no Node, is not Ready, is being deleted, has the state of another
     rotation, runs a Job, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It
     may also be skipped while it waits for a workload, for the trial of a halt, or in favour of a drifted
-    NodeClaim if it has not drifted itself.
+    NodeClaim if it has not drifted itself. Parallel rotations that start only for drift have no fixed order.
     """
     found: list[str] = []
     begun = {one.anchored.revision: one for one in case.rotations}
@@ -73,7 +75,9 @@ def earliest_first(case: Case) -> list[str]:
         if rotation is not None:
             settled = [name for name, since in fit_since.items() if change.at - since >= SETTLED]
             halt = record_in(annotation(change.object, VERIFICATION_FAILED))
-            if halt.get("trial") != rotation.claim:
+            for_drift = annotation(change.object, lane_key(rotation.lane, FOR_DRIFT))
+            unordered = for_drift == rotation.claim and parallelism(world, case.pool) > 1
+            if halt.get("trial") != rotation.claim and not unordered:
                 held = _held(case, moment, rotation.lane, holds)
                 found += _passed_over(case, world, rotation.claim, settled, held)
             holds.append((rotation, workloads_on(world, rotation.node) | {rotation.claim}))

@@ -15,6 +15,7 @@ from simulator.verdict.history import Object, Objects
 POOL_LABEL = "karpenter.sh/nodepool"
 PREFIX = "noderotation.io/"
 ANCHOR = f"{PREFIX}active-rotation"
+FOR_DRIFT = f"{PREFIX}for-drift"
 MODE = f"{PREFIX}rotation-mode"
 PRE_PULL = "noderotation-prepull-"
 """The beginning of a pre-pull Pod's name."""

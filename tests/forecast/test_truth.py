@@ -19,6 +19,7 @@ from hooks import names
 from hooks.rotation.checks.simultaneous_starts import TURN_DELAY
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.policy.due import fallback_after
+from tests.scenarios.apps import begin_apps
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, grow, happened, planned
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
@@ -139,6 +140,24 @@ def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
     rotations = [life.rotation for life in made.lives if life.rotation]
     assert [each.canary for each in rotations] == [True, False, False]
     assert rotations[1].start - rotations[0].start > 8 * MINUTE
+
+
+@pytest.mark.slow
+def test_drifted_nodes_of_the_largest_workload_go_first() -> None:
+    with DirectStage("w") as stage:
+        world = begin_apps(stage, (1, 1, 3)).world
+        world.register_after("1m")
+        budgets = [{"nodes": "0", "reasons": ["Drifted"]}]
+        template = {"metadata": {"labels": {"image": "new"}}}
+        change = {"disruption": {"budgets": budgets}, "template": template}
+        stage.api.patch("NodePool", world.name, {"spec": change})
+        stage.pause(30)
+        surge = {"parallelism": 2, "cooldownAfter": "2m"}
+        stage.api.apply_objects(policy(world.name, surge=surge, rotateDrifted=True))
+        made = compare(stage, [world], replace(ASSUMED, span=12 * MINUTE))
+    workloads = {life.claim.name: life.load.workloads for life in made.lives}
+    order = [workloads[start.claim] for start in planned(made)]
+    assert [order.count(each) for each in order] == [3, 1, 3, 1, 3]
 
 
 @pytest.mark.slow

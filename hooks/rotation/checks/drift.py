@@ -14,7 +14,13 @@ EARLY_DRIFT: Final = timedelta(minutes=10)
 
 def drifted_early(reader: Reader, claim: Claim) -> bool:
     """Return whether the NodeClaim became Drifted within ten minutes of its creation."""
+    at = drifted_since(reader, claim)
+    return at is not None and at - claim.created <= EARLY_DRIFT
+
+
+def drifted_since(reader: Reader, claim: Claim) -> datetime | None:
+    """Return when the NodeClaim became Drifted, or None if it is not Drifted or the time is unknown."""
     # The NodeClaims in a sync request are parsed without the times of their conditions.
     current = reader.claim(claim.name) if claim.drifted else None
     at = current.drifted_at if current is not None and current.drifted else None
-    return isinstance(at, datetime) and at - claim.created <= EARLY_DRIFT
+    return at if isinstance(at, datetime) else None

@@ -1,7 +1,8 @@
-"""Reads which nodes share a workload or will drain slowly, so that ``rotateAhead`` starts early enough."""
+"""Reads which nodes share a workload or will drain slowly, for ``rotateAhead`` and the queue's order."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from typing import Final
 
@@ -17,10 +18,11 @@ LOAD_MEMORY: Final = timedelta(hours=6)
 MAX_NODE_READS: Final = 50
 
 
-def read_loads(situation: Situation, reader: Reader) -> dict[str, NodeCheckResult]:
-    """Return cache entries for the Nodes that matter to the plan and have not been read recently."""
-    contested = situation.contested if situation.plans_ahead else ()
-    unread = [claim for claim in contested if load_key(claim.uid) not in situation.obs.examined]
+def read_loads(
+    situation: Situation, reader: Reader, claims: Iterable[Claim]
+) -> dict[str, NodeCheckResult]:
+    """Return cache entries for those of the NodeClaims whose Nodes have not been read recently."""
+    unread = [claim for claim in claims if load_key(claim.uid) not in situation.obs.examined]
     brief, loads = reader.briefly() if unread else reader, {}
     for claim in unread[:MAX_NODE_READS]:
         try:
@@ -31,6 +33,13 @@ def read_loads(situation: Situation, reader: Reader) -> dict[str, NodeCheckResul
             # The Node counts as an ordinary one, and is read again in a minute.
             loads[load_key(claim.uid)] = NodeCheckResult()
     return loads
+
+
+def known_workloads(
+    claims: Iterable[Claim], loads: Mapping[str, NodeCheckResult]
+) -> dict[str, frozenset[str]]:
+    """Return the workloads of each NodeClaim's Node by the NodeClaim's name. An unread Node has none."""
+    return {c.name: loads.get(load_key(c.uid), NodeCheckResult()).workloads for c in claims}
 
 
 def _read_load(situation: Situation, reader: Reader, claim: Claim) -> NodeCheckResult:

@@ -7,7 +7,7 @@ NodeClaim is on its last chance.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import field, replace
 from datetime import datetime
 from typing import Final, TypeAlias
@@ -86,8 +86,11 @@ class Search(ABC):
     def candidate(self, claim: Claim) -> Candidate:
         """Return the input for the checks of the NodeClaim's Node."""
 
-    def run(self, queue: Iterable[Claim], ignore: Ignore) -> Selection:
-        """Select a NodeClaim from ``queue``, whose entries have passed the checks of a NodeClaim."""
+    def run(self, queue: Iterable[Claim], ignore: Ignore, unhurried: Container[str]) -> Selection:
+        """Select a NodeClaim from ``queue``, whose entries have passed the checks of a NodeClaim.
+
+        No lane is kept idle for a NodeClaim that is named in ``unhurried`` and waits for another lane.
+        """
         pool, found = self._situation.pool, Selection()
         blocked: list[tuple[Claim, StartBlocker]] = []
         workloads: dict[str, frozenset[str]] = {}
@@ -106,7 +109,7 @@ class Search(ABC):
             blocked.append((claim, blocker))
             workloads[claim.name] = result.workloads
             if blocker.reason is Reason.WORKLOAD_BUSY:
-                self._reserve(claim, result.workloads)
+                self._reserve(claim, result.workloads, unhurried=claim.name in unhurried)
             elif blocker.reason is Reason.AWAITING_REPLACEMENT and (pool.static or pool.limits):
                 # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
                 break
@@ -140,18 +143,19 @@ class Search(ABC):
             candidate = candidate.knowing(first | candidate.workloads, candidate.size)
         return candidate_blocker(candidate, WORKLOAD_CHECKS)
 
-    def _reserve(self, claim: Claim, workloads: frozenset[str]) -> None:
+    def _reserve(self, claim: Claim, workloads: frozenset[str], *, unhurried: bool) -> None:
         """Keep NodeClaims with the same workloads from overtaking ``claim``, which waits for a rotation."""
         # Without priority, `claim` could be overtaken forever. Only the first waiting NodeClaim gets
         # priority, because otherwise few rotations could run concurrently.
         if self._first_waiting is not None:
             return
-        self._first_waiting = workloads
         # The `awaited` annotation stays once it is set. Otherwise this NodePool's lanes and the other
         # NodePool could take turns, and the NodeClaim would never start.
         for_another_pool = self._situation.pool.awaited or not find_overlapping_reservation(
             self._reservations.in_pool, workloads
         )
+        if for_another_pool or not unhurried:
+            self._first_waiting = workloads
         if for_another_pool and not self._situation.policy.dry_run:
             self._awaited = (claim, workloads)
 

@@ -23,7 +23,8 @@ from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.selection.loads import read_loads
+from hooks.rotation.selection.loads import known_workloads, read_loads
+from hooks.rotation.selection.order import unhurried_claims, widest_workloads_first
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection
 
 MEMORY: Final = timedelta(seconds=60)
@@ -35,12 +36,15 @@ MAX_NODE_READS: Final = 100
 def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
     """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped."""
     obs = situation.obs
-    if loads := read_loads(situation, reader):
+    if loads := read_loads(situation, reader, situation.contested if situation.plans_ahead else ()):
         situation = situation.knowing(loads)
     situation = without_opted_out_nodes(situation, reader, obs.now)
     queue, census, next_change, waiting = rotation_queue(situation)
+    unhurried = unhurried_claims(situation, queue)
+    loads |= read_loads(situation, reader, unhurried)
+    workloads = known_workloads(unhurried, {**obs.examined, **loads}) if unhurried else {}
     search = _CachingSearch(situation, reader, census)
-    found = search.run(queue, ignore)
+    found = search.run(widest_workloads_first(queue, workloads), ignore, workloads)
     if found.partial:
         next_change = obs.now + SHORT_RESYNC_DELAY
         # Keep every result until the last NodeClaim of the queue has been examined.

@@ -26,6 +26,7 @@ from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import event_about, event_name, with_period
+from hooks.rotation.selection.order import fresh_drift_blocker
 from hooks.rotation.selection.search import Selection, awaited_annotation, choose
 from hooks.rotation.selection.select import select
 from hooks.rotation.state.annotations import (
@@ -97,9 +98,11 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
 
 
 def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
-    """Return the changes that start a rotation, unless another NodePool must get its chance first."""
+    """Return the changes that start a rotation, unless another node must get its chance first."""
     claim, mode = candidate.claim, candidate.mode
-    if turn := turn_blocker(view.obs, view.reader, selection.workloads):
+    if turn := fresh_drift_blocker(candidate) or turn_blocker(
+        view.obs, view.reader, selection.workloads
+    ):
         return _idle(view, turn, replace(selection, awaited=(claim, selection.workloads)))
     is_fallback = mode is Mode.FALLBACK
     # No NodeClaim or Node is changed yet, because every later step relies on the annotation being

@@ -19,6 +19,7 @@ from simulator.verdict.queries import (
     CLOSED,
     DO_NOT_DISRUPT,
     DO_NOT_DISRUPT_OWNED,
+    FOR_DRIFT,
     MODE,
     POOL_LABEL,
     VERIFICATION_FAILED,
@@ -219,6 +220,21 @@ def test_a_drifted_node_may_go_before_an_older_one(*, wanted: bool) -> None:
     pool.put("NodeClaim", "a", status=condition("Drifted"))
     pool.lane(1, "a")
     assert (pool.said(earliest_first) == []) is wanted
+
+
+@pytest.mark.parametrize(
+    ("lanes", "for_drift", "breaches"), [(2, "a", 0), (2, None, 1), (1, "a", 1)]
+)
+def test_only_parallel_rotations_for_drift_have_no_fixed_order(
+    lanes: int, for_drift: str | None, breaches: int
+) -> None:
+    pool = Lanes(rotateDrifted=True, surge={"parallelism": lanes})
+    older_one(pool)
+    for name in ("a", "older"):
+        pool.put("NodeClaim", name, status=condition("Drifted") | {"nodeName": name})
+    pool.lane(1, for_drift, FOR_DRIFT)
+    pool.lane(1, "a")
+    assert len(pool.said(earliest_first)) == breaches
 
 
 @pytest.mark.parametrize(("trial", "breaches"), [("a", 0), ("b", 1)])
