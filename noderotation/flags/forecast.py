@@ -96,7 +96,7 @@ what_if_flags: Final = combined(
     click.option(
         "--graceful-drain",
         is_flag=True,
-        help="Forecast as if the graceful drain (the eviction webhook) were installed.",
+        help="Forecast as if the graceful drain were installed.",
     ),
     click.option(
         "--protect-last-replica",

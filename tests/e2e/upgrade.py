@@ -125,7 +125,9 @@ def _assert_each_node_is_rotated_once(driver: RotationDriver) -> None:
 
     def recorded() -> list[tuple[str, str]]:
         specs = (record["spec"] for record in driver.stage.api.find("RotationRecord"))
-        return sorted((s["nodeClaim"], s["outcome"]) for s in specs if s["nodePool"] == driver.pool)
+        return sorted(
+            (s["node"]["nodeClaim"], s["outcome"]) for s in specs if s["nodePool"] == driver.pool
+        )
 
     driver.stage.wait_until(
         "each node has a record", lambda: len(recorded()) >= len(driver.originals)
