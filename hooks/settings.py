@@ -379,7 +379,7 @@ OPTIONS: Final = (
         "history",
         "true",
         "If true, the server writes a RotationRecord for each rotation attempt and for each node "
-        "that ends in another way.",
+        "that is deleted without a rotation.",
         _parse_switch,
     ),
     Option(
@@ -413,7 +413,7 @@ OPTIONS: Final = (
         "protect_last_replica",
         "false",
         "If true, the graceful drain also keeps one Pod of a Deployment with several replicas "
-        "until another Pod is available outside the drain.",
+        "until another Pod is available on a node that is not draining.",
         _parse_switch,
     ),
     Option(
@@ -434,7 +434,7 @@ OPTIONS: Final = (
         "client_ca_file",
         "",
         "A file with CA certificates. If set, the eviction webhook accepts only clients with a "
-        "certificate from one of these CAs. Otherwise it asks for no client certificate.",
+        "certificate from one of these CAs. By default, the webhook asks for no client certificate.",
         _parse_path,
     ),
 )
