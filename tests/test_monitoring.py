@@ -25,11 +25,11 @@ from tests.monitoring_files import ALERTS, DASHBOARD, FOLDER, PANELS, RULE, RUNB
 WIDTH = 24
 """The number of columns in a Grafana dashboard."""
 PARTS = (
-    "What it means.",
-    "Impact and urgency.",
-    "Diagnose.",
-    "Causes and fixes.",
-    "Confirm the fix.",
+    "Meaning:",
+    "Urgency:",
+    "Diagnosis:",
+    "Causes and fixes:",
+    "After the fix:",
 )
 """The parts of each alert's section in the runbook, in order."""
 

@@ -38,7 +38,7 @@ CONFLICT: Final = _gauge(
 )
 FREEZE_UNTIL: Final = _gauge(
     "freeze_until_timestamp",
-    "Unix time at which the NodePool's freeze ends. 0 if not frozen, +Inf if the time is invalid.",
+    "Unix time at which the NodePool's freeze ends (0 if not frozen, +Inf if the time is invalid).",
 )
 AGE_THRESHOLD: Final = _gauge(
     "age_threshold_seconds", "Age at which a node becomes due for rotation."
@@ -78,7 +78,7 @@ NEXT_WINDOW: Final = _gauge(
 )
 DEADLINE_SLACK: Final = _gauge(
     "deadline_slack_seconds",
-    "Time until the next NodeClaim of the NodePool expires. Negative if that time has passed.",
+    "Time until the next NodeClaim of the NodePool expires (negative if that time has passed).",
 )
 HALTED: Final = _gauge(
     "halted",
@@ -116,13 +116,13 @@ CLOSED_NODES: Final = _gauge(
 )
 OLDEST_NODE_AGE: Final = _gauge(
     "oldest_node_age_seconds",
-    "Age of the NodePool's oldest NodeClaim, even if it is being deleted. 0 if there is none.",
+    "Age of the NodePool's oldest NodeClaim, even if it is being deleted (0 if there is none).",
 )
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
     ("nodepool", "workloads", "new_image", "last_good_image", "first_deadline"),
-    "1 while the NodePool is halted, and absent otherwise. The labels describe the halt.",
+    "1 while the NodePool is halted, with the details in the labels, and absent otherwise.",
 )
 REASON: Final = Metric(
     "noderotation_reason",

@@ -17,10 +17,10 @@ GUIDE = PAGES[Path("docs/monitoring.md")]
 @pytest.mark.parametrize(
     "phrase",
     [
-        "For anything older, use the log",
+        "Events after an hour, so investigate older incidents with noderotation's log",
         "kubectl events --namespace default --for nodepool/POOL",
         "`FailedScheduling` Event on the placeholder Pod",
-        "noderotation sets no finalizers. Check the controller that owns the finalizer",
+        "sets no finalizers, so if a finalizer other than Karpenter's remains, check the controller",
         "## A NodePool was deleted",
         "## Release a Node by hand",
     ],

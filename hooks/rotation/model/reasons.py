@@ -105,7 +105,8 @@ class Reason(StrEnum):
         warns=False, intended=True, timed=True, harm=None, event=None,
         meaning="a period in the RotationPolicy's spec.exclusions blocks rotations",
         advice="Shorten the period in spec.exclusions, or rotate the nodes before that period begins."
-            " If new nodes expire too, raise expireAfter as `noderotation check` advises.",
+            " If even new nodes would expire during the exclusion, raise expireAfter as"
+            " `noderotation check` advises.",
     )
     COOLING_DOWN = Traits(
         "CoolingDown", Topic.POOL, OnDelete.STOP, Delay.QUEUE, Detail.SENTENCE,
@@ -207,10 +208,11 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.REFUSED,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a PodDisruptionBudget allows no disruption of a Pod on the node",
-        advice="If Pods of the workload are not Ready, repair them. Otherwise change the PodDisruptionBudget"
-            " or the number of replicas to allow one eviction."
+        advice="If Pods of the workload are not Ready, repair them. If all Pods are Ready, change the"
+            " PodDisruptionBudget or the number of replicas to allow one eviction."
             " If a database operator or another controller relaxes the PodDisruptionBudget when a drain"
-            " starts, add a selector for its labels to safety.operatorManagedBudgets in the RotationPolicy.",
+            " starts, select that budget by its labels in safety.operatorManagedBudgets of the"
+            " RotationPolicy.",
         event_advice="Repair or scale up the workload, or change the PodDisruptionBudget so that it allows"
             " an eviction",
     )
@@ -236,8 +238,8 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.POOL | On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="noderotation cannot determine whether a workload on the node is healthy",
-        advice="Run `noderotation plan` again with current data. If the problem remains, check the status of"
-            " the workload and of its PodDisruptionBudget.",
+        advice="Run `noderotation plan` again with current data. If the health stays unknown, check the"
+            " status of the workload and of its PodDisruptionBudget.",
         event_advice="If this persists, check the control plane and noderotation's RBAC permissions",
     )
     JOB_RUNNING = Traits(
@@ -264,8 +266,8 @@ class Reason(StrEnum):
     ROTATION_STARTED = stage(
         "RotationStarted", Topic.PROGRESS, OnDelete.STOP, event=Event(On.POOL, "Normal"),
         meaning="a rotation is about to start",
-        note="A rotation is about to start. If this message stays, check that the Pods of noderotation and"
-            " Metacontroller are running.",
+        note="A rotation is about to start. If the rotation does not start, check that the Pods of"
+            " noderotation and Metacontroller are running.",
     )
     FORCEFUL_FALLBACK = stage(
         "ForcefulFallback", Topic.PROGRESS, OnDelete.STOP, event=Event(On.POOL, "Warning"),
@@ -278,8 +280,8 @@ class Reason(StrEnum):
     SURGE_UNSCHEDULABLE = stage(
         "SurgeUnschedulable", Topic.PROGRESS, OnDelete.STOP, event=Event(On.SLOW_SURGE, "Warning"),
         meaning="no node has capacity yet for the placeholder Pod",
-        note="No node can take the old node's Pods yet, so the rotation is waiting for a new node. This is"
-            " normal for a few minutes.",
+        note="No node can take the old node's Pods yet, so the rotation is waiting for a new node,"
+            " which normally takes a few minutes.",
     )
     SURGE_NOT_CREATED = stage(
         "SurgeNotCreated", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
@@ -344,7 +346,7 @@ class Reason(StrEnum):
     )
     NO_LONGER_DUE = stage(
         "NoLongerDue", Topic.END, OnDelete.STEP_BACK, event=None,
-        meaning="the node's rotation was started for drift, which is no longer a reason to rotate it",
+        meaning="the node was being rotated because of drift, but no longer needs to be rotated",
     )
     GOVERNANCE_LOST = stage(
         "GovernanceLost", Topic.END, OnDelete.STOP, event=Event(On.POOL, "Warning"),
@@ -395,7 +397,7 @@ class Reason(StrEnum):
     )
     FALLBACK_NOT_OK = stage(
         "FallbackNotOk", Topic.SYNC, OnDelete.STEP_BACK, event=None,
-        meaning="the node may no longer be deleted before its replacement is provisioned",
+        meaning="deleting the node before its replacement exists is no longer allowed",
     )
     PLACEHOLDER_MISSING = stage(
         "PlaceholderMissing", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
