@@ -6,12 +6,14 @@ cancel a planned deletion.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.hazards import blocking_hazard, find_hazards, is_last_chance, job_hazards
+from hooks.rotation.checks.simultaneous_drains import end_of_head_start
 from hooks.rotation.context import GovernedRotation, Rotation
 from hooks.rotation.model.decision import (
     SHORT_RESYNC_DELAY,
@@ -54,6 +56,9 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 def delete(rotation: GovernedRotation) -> Decision:
     """Delete the old NodeClaim and the placeholder Pod, because the new node is ready."""
+    if until := end_of_head_start(rotation.governed.situation):
+        waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)
+        return replace(waiting, resync_after=delay_until_next_sync(rotation.now, until))
     # The decision omits the placeholder Pod, so the Pod is deleted now and not at the end of the drain.
     # Karpenter immediately provisions capacity for the Pods of a node that is being deleted, and does not
     # consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.
