@@ -13,16 +13,25 @@ from tests.scenarios.drifted_fleets import (
     build_fleet,
     compare,
     draw_fleet,
-    races_won,
     slow_shape,
 )
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.policies import policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
+from tests.support.known_failures import KnownFailure
 from tests.support.sizes import sized
 
-SEEDS = sized((47, 60), soak=tuple(range(100)))
+KNOWN = {
+    95: KnownFailure(
+        "Karpenter happens to poll in the seconds for which a PDB is open between two evictions",
+        "largest deviation",
+    ),
+}
+SEEDS = [
+    pytest.param(seed, marks=KNOWN[seed].xfail if seed in KNOWN else ())
+    for seed in sized((47, 60), soak=tuple(range(100)))
+]
 
 
 class Uninstalled(EmbeddedStage):
@@ -39,18 +48,6 @@ def test_karpenter_alone_ends_each_node_within_one_drain_of_the_forecast(seed: i
     with Uninstalled("w", seed=seed) as stage:
         build_fleet(stage, draw_fleet(seed))
         assert_agreement(compare(stage, 30 * MINUTE), print)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("seed", "races"), [(0, 0), (95, 1)])
-def test_chance_decides_if_karpenter_sees_a_pdb_open_between_evictions(
-    seed: int, races: int
-) -> None:
-    """The fleet is the same, and the seed only varies how long machines and Pods take."""
-    with Uninstalled("w", seed=seed) as stage:
-        build_fleet(stage, draw_fleet(95))
-        assert_agreement(compare(stage, 6 * MINUTE), print)
-        assert len(races_won(stage.changes)) == races
 
 
 @pytest.mark.slow

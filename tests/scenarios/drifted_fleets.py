@@ -12,20 +12,17 @@ from forecast.model.simulated_node import Assumptions
 from forecast.report import build_report
 from hooks.protocol.karpenter import parse_nodeclaim
 from simulator.cluster.controllers.kubelets import STOP_AFTER
-from simulator.cluster.karpenter.conditions import condition_of
-from simulator.verdict.history import Change, replay
 from tests.e2e.stages import DIES_AFTER
 from tests.scenarios.faults import ready_after, set_drifted
 from tests.scenarios.foreseen import snapshot_of
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape, budget
 from tests.scenarios.stage import Object, Stage
 from tests.scenarios.world import World
+from tests.support.known_failures import assert_no_problems
 
 MINUTE = timedelta(minutes=1)
 PROVISIONING, DRAIN = timedelta(seconds=23), timedelta(seconds=67)
 """What a new node and a drain take in these fleets, including Karpenter's own delays."""
-POLL = timedelta(seconds=10)
-"""How often Karpenter looks for a node to disrupt."""
 TROUBLES = ("node", "pod", "timed pod", "closed PDB", "draining", "stuck", "empty")
 SCHEDULES = (
     "{0.minute} {0.hour} * * *",
@@ -176,43 +173,7 @@ def compare(stage: Stage, span: timedelta) -> dict[str, tuple[Ending, Ending]]:
             how = "drift" if claim.disruption else "rotation" if claim.state else "expiry"
             real.setdefault(claim.name, Ending(how, claim.deleting_since))
     told = dict((*_endings(report.alone), *_endings(report.plan)))
-    won = races_won(stage.changes)
-    for name in won.keys() & told.keys():
-        # The forecast assumes that Karpenter loses the race, so it must not be any earlier.
-        told[name] = told[name]._replace(at=min(told[name].at, won[name] + PROVISIONING))
     return {name: (ending, real.get(name, stays)) for name, ending in told.items()}
-
-
-def races_won(changes: Sequence[Change]) -> dict[str, datetime]:
-    """Return the nodes that Karpenter chose while their PDB was open between two evictions, and when.
-
-    The PDB is open from one Pod's recovery until a waiting drain retries its eviction. Whether Karpenter
-    polls in those seconds depends on fractions of a second in the start of a Pod, which no dump shows.
-    """
-    won: dict[str, datetime] = {}
-    opened: dict[str, tuple[float, dict[str, datetime]]] = {}
-    for moment in replay(changes):
-        change, before = moment.change, moment.before or {}
-        if change.kind == "PodDisruptionBudget":
-            if _is_open(change.object) and not _is_open(before):
-                opened[change.name] = change.at, {}
-            elif not _is_open(change.object) and change.name in opened:
-                since, chosen = opened.pop(change.name)
-                won |= chosen if change.at - since < POLL.total_seconds() else {}
-        elif change.kind == "NodeClaim" and _chosen_at(before) is None:
-            claim, at = parse_nodeclaim(change.object), _chosen_at(change.object)
-            if at and claim.pool in opened and claim.termination_grace_period is None:
-                opened[claim.pool][1][claim.name] = at
-    return won
-
-
-def _is_open(pdb: Object) -> bool:
-    return bool(pdb.get("status", {}).get("disruptionsAllowed"))
-
-
-def _chosen_at(claim: Object) -> datetime | None:
-    condition = condition_of(claim, "DisruptionReason")
-    return datetime.fromisoformat(condition["lastTransitionTime"]) if condition else None
 
 
 def _endings(plan: Plan) -> Iterator[tuple[str, Ending]]:
@@ -233,5 +194,4 @@ def assert_agreement(endings: dict[str, tuple[Ending, Ending]], say: Callable[[s
     say("\n".join((*rows, deviation)))
     # A drain near the end of the period may fall on either side of it.
     others = [name for name, both in endings.items() if len({e.how for e in both} - {"stays"}) > 1]
-    assert others == []
-    assert worst <= DRAIN, deviation
+    assert_no_problems([*others, deviation] if worst > DRAIN else others)
