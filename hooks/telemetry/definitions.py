@@ -66,7 +66,7 @@ SHORT_LEAD: Final = _gauge(
 )
 DRAIN_STUCK: Final = _gauge(
     "drain_stuck",
-    "1 while a drain is over 2 minutes past the node's terminationGracePeriod (1 hour if unset).",
+    "1 while a node's drain is taking too long, otherwise 0.",
 )
 RETRY_COUNT: Final = _gauge(
     "retry_count",
@@ -90,11 +90,11 @@ VERIFYING: Final = _gauge(
 )
 VERIFICATIONS_OVERDUE: Final = _gauge(
     "verifications_overdue",
-    "Number of rotations whose check of workload recovery has outlasted its time limit.",
+    "Number of rotations that have waited too long for confirmation that the evicted workloads recovered.",
 )
 WAITING_DRAINS: Final = _gauge(
     "waiting_drains",
-    "Number of rotations in progress whose drain only waits for Pods that cannot be evicted.",
+    "Number of rotations in which the only Pods left to drain cannot be evicted yet.",
 )
 CANARY: Final = _gauge(
     "canary_active",
@@ -140,13 +140,13 @@ FALLBACKS: Final = Metric(
     "noderotation_forceful_fallback_total",
     "counter",
     ("nodepool",),
-    "Number of nodes deleted without a successor node because they were about to expire.",
+    "Number of nodes deleted without a replacement node because they were about to expire.",
 )
 FAILED_VERIFICATIONS: Final = Metric(
     "noderotation_verification_failed_total",
     "counter",
     ("nodepool",),
-    "Number of rotations whose workloads did not recover, or whose successor node turned NotReady.",
+    "Number of rotations whose workloads did not recover, or whose new node turned NotReady.",
 )
 WINDOWS_MISSED: Final = Metric(
     "noderotation_windows_missed_total",
@@ -164,7 +164,7 @@ PRE_PULLS: Final = Metric(
     "noderotation_pre_pull_total",
     "counter",
     ("nodepool", "outcome"),
-    "Number of pre-pull results that an Event reported, by outcome: success, failure or unavailable.",
+    "Number of attempts to pull images before a drain, by outcome: success, failure or unavailable.",
 )
 DURATION: Final = Metric(
     "noderotation_duration_seconds",

@@ -35,13 +35,13 @@ def test_parallelism_is_not_advised_for_nodes_that_share_a_workload() -> None:
 def test_without_a_change_that_helps_the_advice_is_more_hours() -> None:
     plan = planned(policy(), *crowded("api", left="1h"))
     (text,) = advice(plan)
-    assert (plan["remedies"], text.startswith("Allow more hours")) == ([], True)
+    assert (plan["remedies"], text.startswith("Add or lengthen")) == ([], True)
 
 
 def test_a_change_is_advised_only_for_a_cause_of_which_it_saves_a_node() -> None:
     world = policy(), *crowded("api"), node("before-the-window", "1h")
     advised = {each["reason"]: each["advice"] for each in planned(*world)["missed"]}
-    assert advised["NoWindow"].startswith("Allow more hours")
+    assert advised["NoWindow"].startswith("Add or lengthen")
     assert "set surge.parallelism to 2" in advised["WindowsFull"]
     text = run("plan --all --for 3d", *world).stdout
     assert "noderotation suggest" not in text + str(advised)

@@ -22,7 +22,9 @@ from hooks.rotation.model.reason_traits import (
     stage,
 )
 
-MORE_TIME: Final = "Allow more hours in maintenanceWindows before the node expires."
+MORE_TIME: Final = (
+    "Add or lengthen maintenanceWindows, so that the node is rotated before it expires."
+)
 """The advice about timing when no single change has helped in a simulation."""
 _PREVIEW: Final = "To preview the rotations first, run `noderotation plan --as-if-active`."
 
@@ -198,9 +200,9 @@ class Reason(StrEnum):
         warns=True, intended=True, timed=False, harm=Harm.KILLS_JOB,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="a Pod that runs to completion, such as a Job's Pod, is protected from eviction",
-        advice="Make sure that the Pod finishes before the node expires. The node can be rotated once the"
-            " Pod has finished. If the Jobs outlast the maintenance window, set jobs.closeBefore in the"
-            " RotationPolicy, which closes the node to new Pods ahead of its rotation.",
+        advice="Make sure that the Pod finishes before the node expires. If Jobs run longer than a"
+            " maintenance window, set jobs.closeBefore in the RotationPolicy to keep new Pods off the node"
+            " before its rotation.",
         event_advice="No action is needed if the Pod finishes before the node expires",
     )
     DISRUPTION_NOT_ALLOWED = Traits(
@@ -220,9 +222,9 @@ class Reason(StrEnum):
         "PodProtected", Topic.NODE, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
         warns=True, intended=True, timed=False, harm=Harm.REFUSED,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
-        meaning="a Pod's do-not-disrupt annotation lasts longer than the drain can wait",
-        advice=f"Remove the annotation {names.DO_NOT_DISRUPT} from the Pod, or let the protection end"
-            " before the node's last maintenance window.",
+        meaning="a Pod's do-not-disrupt annotation would block the node's drain for too long",
+        advice=f"Remove the annotation {names.DO_NOT_DISRUPT} from the Pod, or set it to a duration"
+            " that ends before the node's last maintenance window.",
         event_advice="Remove the annotation when the Pod may be evicted",
     )
     WORKLOAD_DEGRADED = Traits(
@@ -238,15 +240,15 @@ class Reason(StrEnum):
         warns=True, intended=False, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.POOL | On.SKIPPED_CLAIM | On.SLOW_SURGE, "Warning"),
         meaning="noderotation cannot determine whether a workload on the node is healthy",
-        advice="Run `noderotation plan` again with current data. If the health stays unknown, check the"
-            " status of the workload and of its PodDisruptionBudget.",
+        advice="Check that the workload and its PodDisruptionBudget report an up-to-date status, and then"
+            " run `noderotation plan`.",
         event_advice="If this persists, check the control plane and noderotation's RBAC permissions",
     )
     JOB_RUNNING = Traits(
         "JobRunning", Topic.NODE, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
         warns=False, intended=True, timed=False, harm=Harm.EVICTABLE,
         event=Event(On.SKIPPED_CLAIM | On.SLOW_SURGE, "Normal"),
-        meaning="the node's rotation waits for its Jobs to finish",
+        meaning="noderotation is waiting for the Jobs on the node to finish",
         advice=MORE_TIME,
         event_advice="No action is needed, unless a Pod never finishes",
     )
@@ -385,7 +387,7 @@ class Reason(StrEnum):
     )
     DECISION_MISSING = stage(
         "MirrorMissing", Topic.SYNC, OnDelete.STOP, event=None,
-        meaning="the decision to delete the old NodeClaim is not stored yet",
+        meaning="noderotation must record the drain on the NodePool before it deletes the old NodeClaim",
     )
     ABORTED = stage(
         "Aborted", Topic.SYNC, OnDelete.STEP_BACK, event=None,
@@ -453,8 +455,7 @@ class Reason(StrEnum):
     )
     HOST_LEAVING = stage(
         "HostLeaving", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
-        meaning="the replacement node is itself being removed or repaired, or the placeholder Pod has"
-            " moved to a different node",
+        meaning="the replacement node is being removed or repaired, or this rotation no longer reserves it",
     )
     HOST_UNSCHEDULABLE = stage(
         "HostUnschedulable", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
