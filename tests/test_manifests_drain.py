@@ -51,7 +51,7 @@ OBJECTS = {
 
 # Every right of the webhook, and what the hook server gets beside its own: see test_manifests.py.
 RIGHTS = {
-    ("cluster", EVICTION, "", "pods"): ["get", "list"],
+    ("cluster", EVICTION, "", "pods"): ["get", "list", "patch"],
     ("cluster", EVICTION, "", "persistentvolumeclaims"): ["get"],
     ("cluster", EVICTION, "", "nodes"): ["get"],
     ("default", EVICTION, "", "events"): ["list"],
@@ -287,6 +287,7 @@ def test_cert_manager_is_told_whose_authority_the_webhook_trusts() -> None:
 
 VERBS = {
     "get_pod": ("get", "", "pods"),
+    "patch_pod": ("patch", "", "pods"),
     "get_node": ("get", "", "nodes"),
     "list_labelled_pods": ("list", "", "pods"),
     "list_node_events": ("list", "", "events"),

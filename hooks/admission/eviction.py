@@ -24,6 +24,7 @@ from hooks.admission.response import render
 from hooks.cluster.drain import DrainApi, event_body, send_deployment_patch
 from hooks.cluster.errors import ClusterError, Conflict, OutOfTime
 from hooks.cluster.events import EventCache, EventRecorder
+from hooks.cluster.patches import build_patch
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
 from hooks.drain.reasons import Reason
@@ -38,6 +39,8 @@ from hooks.values import replace
 
 MAX_PATCH_ATTEMPTS: Final = 200
 """The most patches of one review. If every patch conflicts, the review's deadline usually passes first."""
+POD_PATCH_TIMEOUT: Final = 0.5
+"""The time limit, in seconds, for annotating the Pod. A failure costs at most a spare node."""
 EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
 """An empty eviction request that is logged in place of an AdmissionReview that cannot be parsed."""
 
@@ -159,6 +162,7 @@ class EvictionReview:
                 # The eviction is safe if the new kept Pod is still outside the drain after the patch.
                 case = self._outdated(case)
         self.memory.note(case, verdict)
+        _annotate_pod(review, verdict, reads)
         return verdict
 
     def _outdated(self, case: EvictionCase) -> EvictionCase:
@@ -187,3 +191,11 @@ class EvictionReview:
         with suppress(OutOfTime):
             for event in verdict.announcements:
                 recorder.create(event_body(event))
+
+
+def _annotate_pod(review: Review, verdict: Verdict, reads: EvictionReader) -> None:
+    # This cannot wait until after the response, because Karpenter plans within a second.
+    if verdict.pod_annotations:
+        operations = build_patch(reads.pod, annotations=dict(verdict.pod_annotations))
+        with suppress(ClusterError):
+            reads.api.briefly(POD_PATCH_TIMEOUT).patch_pod(review.namespace, review.pod, operations)

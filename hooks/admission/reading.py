@@ -48,7 +48,8 @@ class EvictionReader:
     """A reader that fetches the objects for one eviction from the API server."""
 
     api: DrainApi
-    # The raw JSON of the most recently read Deployment, which is needed to patch the Deployment.
+    # The raw JSON of the most recently read Pod and Deployment, which is needed to patch them.
+    pod: Json = field(default_factory=dict)
     deployment: Json = field(default_factory=dict)
     _claims_api: DrainApi | None = None
 
@@ -63,6 +64,7 @@ class EvictionReader:
             case Kind.POD:
                 raw = _try_read(lambda: self.api.get_pod(*namespaced_name))
                 if isinstance(raw, dict):
+                    self.pod = raw
                     # Parse outside `_try_read`. A Pod that cannot be parsed is a fault of the webhook,
                     # and reporting a failed read of the Pod would block the drain.
                     return replace(case, pod=parse_api_object(parse_pod, f"Pod {wanted.name}", raw))

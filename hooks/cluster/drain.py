@@ -71,6 +71,9 @@ class DrainApi(TimedApi, Protocol):
         applied, for example because a ``test`` operation fails or a path is missing.
         """
 
+    def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to a Pod, with the same result and errors as :meth:`patch_deployment`."""
+
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event. Return False if an Event with the same name already exists."""
 
@@ -119,6 +122,11 @@ class DrainApiClient(BaseClient, DrainApi):
         # Conflict, the caller must read the Deployment and decide again in either case.
         with self.connection.count("patch", DEPLOYMENTS):
             return self.connection.patch(DEPLOYMENTS.object_path(name, namespace), ops, ask=False)
+
+    @override
+    def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        with self.connection.count("patch", PODS):
+            return self.connection.patch(PODS.object_path(name, namespace), ops, ask=False)
 
 
 def send_deployment_patch(api: DrainApi, write: PatchDeployment, observed: Json) -> None:

@@ -15,6 +15,7 @@ from hooks.drain.model import Deployment, ReadFailure
 from hooks.drain.nodes import scheduling_advice
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.rollout import Obstacle, find_obstacle
+from hooks.drain.spare_nodes import annotations_for_replaced_pod
 from hooks.drain.tracking import format_span, format_stamp, timeout_of, validate_annotations
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
 from hooks.values import value_class
@@ -51,6 +52,7 @@ class Consequences:
     False if the denial is due to a rollout that was requested for another Pod. The time of the first
     denial that counts is kept in :class:`hooks.drain.model.DenialHistory`.
     """
+    pod_annotations: tuple[tuple[str, str], ...] = ()
 
 
 @value_class
@@ -70,6 +72,8 @@ class Verdict:
     """The Deployment's namespace/name, for the log. Empty if no Deployment was read."""
     counts: bool = False
     """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied."""
+    pod_annotations: tuple[tuple[str, str], ...] = ()
+    """The annotations to set on the Pod after the patch. If that fails, the answer stays the same."""
 
 
 def build_verdict(
@@ -89,6 +93,7 @@ def build_verdict(
         findings=validate_annotations(deployment, facts.terms) if deployment else (),
         deployment=deployment.key if deployment else "",
         counts=consequences.counts,
+        pod_annotations=consequences.pod_annotations,
     )
 
 
@@ -306,6 +311,7 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
     denial = _deny(facts, note, since)
     return Consequences(
         message=denial.message,
+        pod_annotations=annotations_for_replaced_pod(facts),
         counts=True,
         patch=build_patch(
             deployment,

@@ -106,6 +106,8 @@ class Node:
     deleting: bool = False
     interrupted: bool = False
     """Whether Karpenter has emitted a SpotInterrupted Event for this Node."""
+    in_rotation: bool = False
+    """Whether the Node is the old node of a rotation."""
 
 
 @value_class
@@ -125,6 +127,8 @@ class Pod:
     ready_since: datetime = LONG_AGO
     claims: tuple[str, ...] = ()
     """The Pod's PersistentVolumeClaims, without those of ephemeral volumes, which no other Pod uses."""
+    started: datetime | None = None
+    has_do_not_disrupt: bool = False
 
 
 @value_class

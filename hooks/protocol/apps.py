@@ -62,6 +62,7 @@ def parse_pod(value: object) -> Pod:
     meta, status = shape["metadata"], shape.get("status") or {}
     spec = shape.get("spec") or {}
     since = transition_time(status.get("conditions"), READY)
+    started = parse_timestamp(status.get("startTime"))
     return Pod(
         namespace=meta["namespace"],
         name=meta["name"],
@@ -73,6 +74,8 @@ def parse_pod(value: object) -> Pod:
         node_name=spec.get("nodeName") or "",
         ready_since=since if isinstance(since, datetime) else LONG_AGO,
         claims=_claims(spec),
+        started=started if isinstance(started, datetime) else None,
+        has_do_not_disrupt=names.DO_NOT_DISRUPT in (meta.get("annotations") or ()),
         tolerations=tuple(
             Toleration(
                 toleration.get("key") or "",
@@ -98,6 +101,7 @@ def parse_node(value: object) -> Node:
         taints=(*taints, CORDON) if node.unschedulable else taints,
         spot=node.labels.get(names.CAPACITY_TYPE_LABEL) == "spot",
         deleting=node.deleting,
+        in_rotation=node.surge_for is not None and node.surge_for == node.owner_claim,
     )
 
 

@@ -39,6 +39,7 @@ class EvictedPodStatus(TypedDict, total=False):
     """The ``status`` of a Pod that is being evicted."""
 
     phase: str | None
+    startTime: str | None
     conditions: list[ConditionDetail] | None
 
 

@@ -24,6 +24,7 @@ from hooks.protocol.common_fields import (
 from hooks.protocol.core_shapes import (
     ContainerShape,
     DaemonSetShape,
+    KnownAnnotations,
     NodeShape,
     PDBShape,
     PodShape,
@@ -232,7 +233,8 @@ def pod_from(shape: PodShape) -> Pod:
         if meta["name"].startswith(names.PRE_PULL_PREFIX)
         else None,
         claims_devices=bool(spec.get("resourceClaims")),
-        do_not_disrupt=annotations.get("do_not_disrupt"),
+        # The graceful drain's own annotation blocks no drain, because a rollout removes the Pod.
+        do_not_disrupt=_users_do_not_disrupt(annotations),
         outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("message") or "")
@@ -342,3 +344,8 @@ def _tolerates_disrupted_taint(toleration: TolerationShape) -> bool:
     if not key:
         return any_value
     return key == names.DISRUPTED_TAINT and (any_value or not toleration.get("value"))
+
+
+def _users_do_not_disrupt(annotations: KnownAnnotations) -> str | None:
+    value = annotations.get("do_not_disrupt")
+    return None if "owned" in annotations and value != names.TRUE else value

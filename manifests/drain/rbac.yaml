@@ -24,9 +24,11 @@ metadata:
     app.kubernetes.io/part-of: noderotation
 rules:
   # The webhook reads the Pod that is being evicted. With protectLastReplica, it lists the Deployment's Pods.
+  # In a rotation, it annotates a Pod that a rollout is replacing, so that Karpenter provisions no spare node.
+  # The graceful drain also works without the patch permission.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list]
+    verbs: [get, list, patch]
   # The webhook reads the Pod's claims, because waiting is useless if only one node can mount a volume.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]

@@ -79,7 +79,7 @@ HOOK_SERVER_FOR_DRAIN: Final = (
 )
 EVICTION_SERVER: Final = (
     *_rule("get", "", "pods nodes persistentvolumeclaims"),
-    *_rule("list", "", "pods"),
+    *_rule("list patch", "", "pods"),
     *_rule("get", "apps", "replicasets"),
     *_rule("get patch", "apps", "deployments"),
     *_rule("create", "events.k8s.io", "events"),
@@ -106,6 +106,7 @@ OPTIONAL: Final = frozenset(
     (
         *_HISTORY,
         *_STARTUP,
+        *_rule("patch", "", "pods"),
         *_rule("list", "autoscaling", "horizontalpodautoscalers"),
         *_rule("list", "", "services"),
         *_rule("list", "discovery.k8s.io", "endpointslices"),

@@ -49,6 +49,7 @@ def test_these_verbs_and_no_others() -> None:
         "list_running_pods",
         "get_volume_claim",
         "patch_deployment",
+        "patch_pod",
         "within",
     }
 

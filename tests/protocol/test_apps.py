@@ -31,6 +31,7 @@ def test_a_pod() -> None:
         ready=True,
         node_name="kwok-1",
         ready_since=datetime(2026, 11, 29, 19, 59, 43, tzinfo=UTC),
+        started=datetime(2026, 11, 29, 19, 59, 42, tzinfo=UTC),
     )
     bare = put(put(evicted(), "metadata.ownerReferences", None), "status", None)
     gone = parse_pod(put(bare, "metadata.deletionTimestamp", "2026-11-29T20:00:49Z"))

@@ -70,6 +70,10 @@ class SingletonLive(Live):
             if before and changed and before["spec"] != changed["spec"]:
                 changed["metadata"]["generation"] += 1
 
+    def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        with self._noting("patch", f"{POD}/{namespace}/{name}"):
+            return self._patch(POD, f"{namespace}/{name}", ops)
+
     @override
     def create_event(self, namespace: str, body: Json) -> bool:
         name = body["metadata"]["name"]

@@ -59,8 +59,8 @@ def a_rotation_without_the_webhook(scene: Scene) -> None:
 
 def _settle(scene: Scene, boot: str) -> str:
     """Make a pool of one node with a singleton on it, and return the UID of its Pod."""
-    # A node has room for two such Pods. While the old one waits, Karpenter counts it among those that
-    # need a new place: where the successor leaves it none, one more node is made that nobody needs.
+    # A node has room for two such Pods. While the old Pod waits, a Karpenter before 1.12 would otherwise
+    # provision a spare node for it.
     name, shape = scene.name, Shape(stateful=0, stateless=1, cpu="8")
     pods = template(name, {"pool": name}, pace(ready=boot), REQUESTS_OF_A_WORKLOAD_POD)
     scene.api.apply_objects(
