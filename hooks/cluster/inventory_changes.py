@@ -37,7 +37,7 @@ def inventory_patch(old: NodeInventory, meta: Json, new: NodeInventory) -> Json:
         for key in meta.get("annotations") or ()
         if key.startswith(names.INVENTORY_CHANGE) and key not in kept
     }
-    text = json.dumps(change, separators=(",", ":"))
+    text = json.dumps(change, separators=(",", ":"), sort_keys=True)
     # An empty change starts no generation.
     if change and len(text) <= MAX_CHANGE_BYTES:
         annotations[_key(generation + 1)] = text
