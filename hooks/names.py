@@ -207,7 +207,10 @@ DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 noderotation only treats this annotation as its own if the Node also has ``do-not-disrupt-owned``.
 """
 DO_NOT_DISRUPT_OWNED: Final = PREFIX + "do-not-disrupt-owned"
-"""``"true"`` if noderotation, rather than a user, set karpenter.sh/do-not-disrupt on the Node."""
+"""``"true"`` if noderotation, rather than a user, set karpenter.sh/do-not-disrupt on the Node.
+
+On a Pod, this annotation repeats the duration that the graceful drain has set.
+"""
 CORDONED: Final = PREFIX + "cordoned"
 """``"true"`` if noderotation, rather than a user, cordoned the Node (set spec.unschedulable)."""
 EXCLUDE_FROM_LOAD_BALANCERS: Final = "node.kubernetes.io/exclude-from-external-load-balancers"

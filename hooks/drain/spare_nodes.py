@@ -1,9 +1,9 @@
 """Keeps Karpenter from provisioning a spare node for a Pod whose replacement already has capacity.
 
 Karpenter looks for capacity for every Pod on a deleted node, and does not know that a rollout is replacing
-the Pod. It leaves out Pods with ``do-not-disrupt``. Karpenter also stops retrying the eviction of such a Pod,
-so the value is a duration that ends by itself, and needs no cleanup after a crash. A Karpenter that does not
-support durations ignores the annotation.
+the Pod. It leaves out Pods with ``do-not-disrupt``. Since 1.15, Karpenter also stops retrying the eviction of
+such a Pod. The value is therefore a short duration, which ends by itself even after a crash. Before 1.12,
+Karpenter ignores durations.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from hooks.drain.facts import Facts
 from hooks.drain.model import Node
 from hooks.drain.tracking import timeout_of
 
-MAX_PROTECTION: Final = timedelta(minutes=2)
-"""The longest time for which a cancelled rollout can delay the drain."""
+MAX_PROTECTION: Final = timedelta(minutes=1)
+"""The longest time for which the annotation can delay an eviction that the webhook would allow."""
 
 
 def annotations_for_replaced_pod(facts: Facts) -> tuple[tuple[str, str], ...]:
@@ -30,5 +30,5 @@ def annotations_for_replaced_pod(facts: Facts) -> tuple[tuple[str, str], ...]:
         return ()
     until = facts.terms.now + min(MAX_PROTECTION, timeout_of(facts.deployment, facts.terms))
     # Karpenter counts the duration from the Pod's start.
-    seconds = max(int((until - pod.started).total_seconds()), 1)
-    return (names.DO_NOT_DISRUPT, f"{seconds}s"), (names.DO_NOT_DISRUPT_OWNED, names.TRUE)
+    value = f"{max(int((until - pod.started).total_seconds()), 1)}s"
+    return (names.DO_NOT_DISRUPT, value), (names.DO_NOT_DISRUPT_OWNED, value)

@@ -348,4 +348,4 @@ def _tolerates_disrupted_taint(toleration: TolerationShape) -> bool:
 
 def _users_do_not_disrupt(annotations: KnownAnnotations) -> str | None:
     value = annotations.get("do_not_disrupt")
-    return None if "owned" in annotations and value != names.TRUE else value
+    return None if annotations.get("owned") == value != names.TRUE else value

@@ -47,17 +47,18 @@ def pod_after_denial(live: SingletonLive) -> Json:
     return live.objects[POD][KEY]
 
 
-@pytest.mark.parametrize(("timeout", "value"), [("10m", "198s"), ("30s", "108s")])
-def test_the_protection_ends_after_two_minutes_or_at_the_timeout(timeout: str, value: str) -> None:
+@pytest.mark.parametrize(("timeout", "value"), [("10m", "138s"), ("30s", "108s")])
+def test_the_protection_ends_after_a_minute_or_at_the_timeout(timeout: str, value: str) -> None:
     pod = pod_after_denial(cluster(evicted(), timeout))
     assert pod["metadata"]["annotations"][names.DO_NOT_DISRUPT] == value
 
 
-def test_a_rotation_takes_only_a_users_value_for_a_blocker() -> None:
+@pytest.mark.parametrize("value", ["true", "720h"])
+def test_a_rotation_takes_only_a_users_value_for_a_blocker(value: str) -> None:
     pod = pod_after_denial(cluster(evicted()))
     assert core.parse_pod(pod).do_not_disrupt is None
-    pod["metadata"]["annotations"][names.DO_NOT_DISRUPT] = "true"
-    assert core.parse_pod(pod).do_not_disrupt == "true"
+    pod["metadata"]["annotations"][names.DO_NOT_DISRUPT] = value
+    assert core.parse_pod(pod).do_not_disrupt == value
 
 
 @pytest.mark.parametrize(
