@@ -87,7 +87,7 @@ def test_a_blocker_that_may_end_is_not_forced(objects: list[Object], doubt: str)
     ("blocker", "advice"),
     [
         (job_pod("a", "", ran="288h"), "Make sure that the Pod finishes by then"),
-        (pod("web", "a", {"karpenter.sh/do-not-disrupt": "9000h"}), "or let the protection end"),
+        (pod("web", "a", {"karpenter.sh/do-not-disrupt": "9000h"}), "or set it to a duration"),
     ],
 )
 def test_the_advice_asks_for_something_that_is_not_yet_so(blocker: Object, advice: str) -> None:
