@@ -146,7 +146,7 @@ FAILED_VERIFICATIONS: Final = Metric(
     "noderotation_verification_failed_total",
     "counter",
     ("nodepool",),
-    "Number of rotations whose workloads did not recover, or whose new node turned NotReady.",
+    "Number of rotations that showed the new nodes to be faulty, for example by breaking a workload.",
 )
 WINDOWS_MISSED: Final = Metric(
     "noderotation_windows_missed_total",
