@@ -10,11 +10,8 @@ from typing import Final
 
 import pytest
 
+from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
 from tests.e2e.stage import HookServer, RealStage
 from tests.scenarios.job_stream import Outcome, outcome_of, stream
 from tests.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
@@ -49,22 +46,18 @@ def rotate(stage: RealStage, **spec: object) -> Outcome:
 
 @pytest.mark.timeout(BUILDING)
 def test_no_job_that_is_shorter_than_close_before_is_killed() -> None:
-    with ControlPlane(programs()) as plane:
-        installation = Installation(plane)
-        installation.install()
-        with (
-            installation.controller(),
-            Recorder(plane.api) as history,
-            HookServer(plane, installation) as others,
+    with (
+        installed_plane() as (plane, installation, history),
+        HookServer(plane, installation) as others,
+    ):
+        outcomes = []
+        for name, spec in (
+            ("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}),
+            ("kills", {"jobs": {"enabled": False}}),
         ):
-            outcomes = []
-            for name, spec in (
-                ("waits", {"jobs": {"closeBefore": CLOSE_BEFORE}}),
-                ("kills", {"jobs": {"enabled": False}}),
-            ):
-                with installation.hooks(pools=name):
-                    stage = RealStage(name, plane, history, others, crowded=True)
-                    outcomes.append(rotate(stage, **spec))
+            with installation.hooks(pools=name):
+                stage = RealStage(name, plane, history, others, crowded=True)
+                outcomes.append(rotate(stage, **spec))
     with_jobs, without = outcomes
     assert (with_jobs.killed, with_jobs.most_closed) == (0, 1)
     assert with_jobs.succeeded > 0

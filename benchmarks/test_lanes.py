@@ -11,13 +11,13 @@ from typing import Final
 
 import pytest
 
+from benchmarks.installed import installed_plane
 from benchmarks.plane import processor_seconds_of
 from benchmarks.runs import BUILDING, median_of_runs
 from simulator.verdict.rotations import most_at_once
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
 from tests.e2e.stage import HookServer, RealStage
 from tests.scenarios.apps import RACES, begin_apps
 
@@ -56,15 +56,11 @@ def renew(
 
 def measure() -> dict[str, float]:
     """Measure both on a plane of their own."""
-    with ControlPlane(programs()) as plane:
-        installation = Installation(plane)
-        installation.install()
-        with (
-            installation.controller(),
-            Recorder(plane.api) as history,
-            HookServer(plane, installation) as others,
-        ):
-            serial, parallel = (renew(plane, installation, history, others, n) for n in (1, LANES))
+    with (
+        installed_plane() as (plane, installation, history),
+        HookServer(plane, installation) as others,
+    ):
+        serial, parallel = (renew(plane, installation, history, others, n) for n in (1, LANES))
     took, cpu = (one / other for one, other in zip(parallel, serial, strict=True))
     print(f"{LANES} lanes take {took:.2f} of the time and {cpu:.2f} of the CPU")
     return {"time": took, "cpu": cpu}

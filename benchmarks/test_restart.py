@@ -7,11 +7,8 @@ from typing import Final
 
 import pytest
 
+from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING, median_of_runs
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
 from tests.e2e.stage import HookServer, RealStage
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape
@@ -24,33 +21,29 @@ FIGURE: Final = "seconds from the launch of the hook server to the delete"
 
 @pytest.mark.timeout(BUILDING)
 def test_a_rotation_continues_soon_after_a_restart() -> None:
-    with ControlPlane(programs()) as plane:
-        installation = Installation(plane)
-        installation.install()
-        with (
-            installation.controller(),
-            Recorder(plane.api) as history,
-            HookServer(plane, installation) as server,
-        ):
-            stage = RealStage("restart", plane, history, server, crowded=False)
-            driver = begin(stage, Shape(stateful=0, stateless=3))
-            driver.world.register_after("5s")
-            driver.govern()
-            claims = iter(driver.originals)
+    with (
+        installed_plane() as (plane, installation, history),
+        HookServer(plane, installation) as server,
+    ):
+        stage = RealStage("restart", plane, history, server, crowded=False)
+        driver = begin(stage, Shape(stateful=0, stateless=3))
+        driver.world.register_after("5s")
+        driver.govern()
+        claims = iter(driver.originals)
 
-            def measure() -> dict[str, float]:
-                claim, before = next(claims), driver.latest()
-                driver.ask_for(claim)
-                driver.placeholder(after=before)
-                server.kill()
-                stage.pause(OUTAGE)
-                driver.placeholder("Running", after=before)
-                assert driver.kept(claim)()
-                launched = time.monotonic()
-                server.start()
-                driver.deleted(claim)
-                seconds = time.monotonic() - launched
-                driver.finish([claim])
-                return {FIGURE: seconds}
+        def measure() -> dict[str, float]:
+            claim, before = next(claims), driver.latest()
+            driver.ask_for(claim)
+            driver.placeholder(after=before)
+            server.kill()
+            stage.pause(OUTAGE)
+            driver.placeholder("Running", after=before)
+            assert driver.kept(claim)()
+            launched = time.monotonic()
+            server.start()
+            driver.deleted(claim)
+            seconds = time.monotonic() - launched
+            driver.finish([claim])
+            return {FIGURE: seconds}
 
-            assert median_of_runs(measure)[FIGURE] < BOUND
+        assert median_of_runs(measure)[FIGURE] < BOUND

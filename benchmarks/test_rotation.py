@@ -13,13 +13,10 @@ import pytest
 
 from benchmarks import whole_rotation
 from benchmarks.critical_path import Count, count_critical_path
+from benchmarks.installed import installed_plane
 from benchmarks.runs import BUILDING, median_of_runs
 from simulator.verdict.rotations import medians, rotations
 from tests.e2e import audit
-from tests.e2e.control_plane import ControlPlane
-from tests.e2e.history import Recorder
-from tests.e2e.installation import Installation
-from tests.e2e.programs import programs
 from tests.e2e.stages import READY_AFTER
 from tests.e2e.story import Story
 from tests.e2e.world import World
@@ -55,20 +52,17 @@ def test_no_api_call_is_added_to_a_whole_rotation() -> None:
 
 def our_share(nodes: int, *, slow_pods: bool = False) -> dict[str, float]:
     """Rotate a pool of so many nodes on a plane of its own. Return the figures of one rotation."""
-    with ControlPlane(programs()) as plane:
-        installation = Installation(plane)
-        installation.install()
-        with installation.controller(), Recorder(plane.api) as history, installation.hooks():
-            world = World(plane.api, "measured", stateful=1, stateless=nodes - 1)
-            world.create()
-            if slow_pods:
-                whole_rotation.add_slow_workloads(world, READY_AFTER)
-            story, originals = Story(world, history), world.claims()
-            installation.govern(world.name)
-            earlier = len(audit.calls(plane.audit_log))
-            story.begin()
-            found = rotations(story.end(originals), world.name)
-            calls = audit.calls(plane.audit_log)[earlier:]
+    with installed_plane() as (plane, installation, history), installation.hooks():
+        world = World(plane.api, "measured", stateful=1, stateless=nodes - 1)
+        world.create()
+        if slow_pods:
+            whole_rotation.add_slow_workloads(world, READY_AFTER)
+        story, originals = Story(world, history), world.claims()
+        installation.govern(world.name)
+        earlier = len(audit.calls(plane.audit_log))
+        story.begin()
+        found = rotations(story.end(originals), world.name)
+        calls = audit.calls(plane.audit_log)[earlier:]
     assert len(found) == nodes
     print(f"\n{nodes} nodes; {medians(found).describe()}")
     counted = Counter((call.verb, call.resource) for call in calls)
