@@ -41,7 +41,11 @@ def _without_the_gone(reply: Reply, request: Object) -> Reply:
 
 
 class FaultyStage(DirectStage):
-    """Each fault hits ``chance`` of the calls; ``meddle`` may be called right before a patch."""
+    """Each fault hits ``chance`` of the calls; ``meddle`` may be called right before a patch.
+
+    No user acts between a guard's last read and its delete, because a delete can have no precondition on
+    another object. ``test_late_changes.py`` tests what follows from such a change.
+    """
 
     def __init__(self, name: str, seed: int) -> None:
         super().__init__(name, pace=replace(PACE, spread=0), seed=seed)
@@ -51,6 +55,8 @@ class FaultyStage(DirectStage):
         self._lot = Random(f"{seed} faults")
         self._last: dict[str, tuple[datetime, Object]] = {}
         self._late: list[Callable[[], object]] = []
+        self._overtaken: list[str] = []
+        """The methods of the calls that are on their way while the other replica syncs."""
 
     def _befalls(self, fault: str, weight: float = 1) -> bool:
         drawn = self._lot.random() < self.chance * weight
@@ -106,10 +112,13 @@ class FaultyStage(DirectStage):
             raise Unavailable("connection refused")
         if request.method == "GET":
             return super().call_api(request)
-        if request.method == "PATCH" and self._befalls("operator in between", 2):
+        is_drawn = request.method == "PATCH" and self._befalls("operator in between", 2)
+        if is_drawn and "DELETE" not in self._overtaken:
             self.meddle()
         if self._late and self._befalls("late call of the other replica", 2):
+            self._overtaken.append(request.method)
             self._late.pop()()
+            self._overtaken.pop()
         *_, plural, name = request.url.split("/")
         if plural in KINDS and self._befalls("conflict"):
             self._touch(KINDS[plural], name)
