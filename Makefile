@@ -126,7 +126,7 @@ bench-metacontroller: $(VENV)/.wheel ## measure the memory of the real Metacontr
 bench-status: $(VENV)/.wheel ## count the bytes that `status` of one NodePool reads in a cluster of 1,000 nodes
 	$(RUN) pytest benchmarks/test_status.py -s $(ARGS)
 
-bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (takes an hour, or 20 minutes with ARGS=--runs=1)
+bench-fleet: $(VENV)/.wheel ## compare with Karpenter's own drift on 16 nodes (three long runs, or one with ARGS=--runs=1)
 	$(RUN) pytest benchmarks/fleet/test_observer.py -q
 	$(RUN) pytest benchmarks/fleet/test_fleet.py -s $(ARGS)
 
