@@ -16,6 +16,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final
 
 from hooks.admission.memory import DenialMemory
@@ -29,6 +30,7 @@ from hooks.drain.consequences import Verdict
 from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
 from hooks.drain.reasons import Reason
 from hooks.drain.verdict import allow_after_failure, decide_eviction
+from hooks.drain.writes import DeploymentEvent
 from hooks.protocol.admission_review import parse_review
 from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
@@ -83,7 +85,7 @@ class EvictionReview:
         if verdict.announcements:
             # Any Deployment patch has succeeded by now. The job is not bound by `deadline`, and may run
             # long after the response is sent.
-            afterwards(lambda: self._emit_events(verdict))
+            afterwards(partial(self._emit_events, verdict.announcements))
         review = EMPTY_REVIEW if isinstance(parsed.review, ShapeError) else parsed.review
         self.counts.count_response(verdict.answer, verdict.reason)
         self.log.log_eviction(review.namespace, review.pod, verdict, request_id)
@@ -186,10 +188,10 @@ class EvictionReview:
             result = decide_eviction(case, result.row)
         return case, result
 
-    def _emit_events(self, verdict: Verdict) -> None:
+    def _emit_events(self, events: tuple[DeploymentEvent, ...]) -> None:
         recorder = EventRecorder(self.within(math.inf), self.events)
         with suppress(OutOfTime):
-            for event in verdict.announcements:
+            for event in events:
                 recorder.create(event_body(event))
 
 

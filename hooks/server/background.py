@@ -7,9 +7,9 @@ while no requests arrive, so that they do not delay later requests.
 from __future__ import annotations
 
 import threading
+from collections import deque
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
-from functools import partial
+from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
 from gunicorn.glogging import Logger
@@ -40,18 +40,27 @@ class BackgroundTasks:
         # The pause and the queue limit keep a burst of jobs from taking CPU time and API server capacity
         # away from the next requests.
         self._pause = pause
-        self._queue_slots = threading.BoundedSemaphore(most)
+        self._most = most
+        # The executor's own queue would keep about 20 objects for each job. The garbage collector stops all
+        # threads while it scans them.
+        self._jobs: deque[Callable[[], None]] = deque()
+        self._is_running = False
+        self._lock = threading.Lock()
         self._shutting_down = threading.Event()
         self._requests = 0
 
     def __call__(self, job: Callable[[], None]) -> None:
         """Queue a job and return immediately. If the queue is full, drop the job and log a warning."""
-        if self._queue_slots.acquire(blocking=False):
-            self._executor.submit(partial(self._run, job)).add_done_callback(self._log_failure)
-        else:
-            self._log.warning(
-                "Dropped a background job, such as creating an Event, because the job queue is full."
-            )
+        with self._lock:
+            if len(self._jobs) < self._most:
+                self._jobs.append(job)
+                if not self._is_running:
+                    self._executor.submit(self._run_all)
+                    self._is_running = True
+                return
+        self._log.warning(
+            "Dropped a background job, such as creating an Event, because the job queue is full."
+        )
 
     def note_request(self) -> None:
         """Record that a request has arrived. Only the server's event loop may call this method."""
@@ -61,18 +70,21 @@ class BackgroundTasks:
         """Run the remaining jobs without pausing between them, because the process is about to exit."""
         self._shutting_down.set()
 
-    def _run(self, job: Callable[[], None]) -> None:
-        self._wait_for_quiet()
-        self._queue_slots.release()
-        job()
+    def _run_all(self) -> None:
+        while self._continues():
+            self._wait_for_quiet()
+            try:
+                self._jobs.popleft()()
+            except Exception:  # noqa: BLE001 - the remaining jobs must still run
+                self._log.exception("A background job failed after the response was sent.")
+
+    def _continues(self) -> bool:
+        with self._lock:
+            self._is_running = bool(self._jobs)
+            return self._is_running
 
     def _wait_for_quiet(self) -> None:
         for _ in range(MAX_PAUSES):
             before = self._requests
             if self._shutting_down.wait(self._pause) or self._requests == before:
                 return
-
-    def _log_failure(self, future: Future[None]) -> None:
-        error = future.exception()
-        if error is not None:
-            self._log.error("A background job failed after the response was sent.", exc_info=error)

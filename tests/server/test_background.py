@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import gc
 import queue
 import threading
 from functools import partial
@@ -77,6 +78,18 @@ def test_so_many_may_wait_and_those_beyond_are_dropped_aloud(
     assert [ran.get(timeout=10), ran.get(timeout=10)] == [0, 1]
     tasks(partial(ran.put, 3))
     assert ran.get(timeout=10) == 3, "there is room again, and the third one is gone"
+
+
+def test_a_queued_job_adds_no_objects_for_the_garbage_collector_to_scan() -> None:
+    tasks, jobs, done = BackgroundTasks(Logger(Config()), pause=3600), 5000, threading.Event()
+    job, before = threading.Event().set, len(gc.get_objects())
+    for _ in range(jobs):
+        tasks(job)
+    added = len(gc.get_objects()) - before
+    tasks(done.set)
+    tasks.stop_pausing()
+    assert done.wait(10)
+    assert added < jobs
 
 
 class CountedPauses(threading.Event):
