@@ -41,7 +41,7 @@ class BackgroundTasks:
         # away from the next requests.
         self._pause = pause
         self._most = most
-        # The executor's own queue would keep about 20 objects for each job. The garbage collector stops all
+        # The executor's own queue would keep about 15 objects for each job. The garbage collector stops all
         # threads while it scans them.
         self._jobs: deque[Callable[[], None]] = deque()
         self._is_running = False
@@ -75,10 +75,11 @@ class BackgroundTasks:
             self._wait_for_quiet()
             try:
                 self._jobs.popleft()()
-            except Exception:  # noqa: BLE001 - the remaining jobs must still run
+            except BaseException:  # noqa: BLE001 - the remaining jobs must still run
                 self._log.exception("A background job failed after the response was sent.")
 
     def _continues(self) -> bool:
+        """Return whether a job is queued. If none is, the next job that arrives starts the loop again."""
         with self._lock:
             self._is_running = bool(self._jobs)
             return self._is_running

@@ -34,13 +34,14 @@ def test_background_tasks_hold_up_nobody_and_are_run_in_their_order() -> None:
     assert ran == ["first", "second"]
 
 
+@pytest.mark.parametrize("error", [ValueError, SystemExit])
 def test_one_that_fails_is_told_and_the_next_one_is_run(
-    capsys: pytest.CaptureFixture[str],
+    capsys: pytest.CaptureFixture[str], error: type[BaseException]
 ) -> None:
     tasks, done = BackgroundTasks(Logger(Config())), threading.Event()
 
     def fails() -> None:
-        raise ValueError("on purpose")
+        raise error("on purpose")
 
     tasks(fails)
     tasks(done.set)
