@@ -252,6 +252,7 @@ def _parse_metadata(text: str) -> Mapping[str, str]:
         if key in found:
             raise ValueError(f"must have the key {key!r} only once")
         if not isinstance(value, str):
+            # Not a TypeError: only a ValueError is reported to the user as a bad setting.
             raise ValueError(f"must have a string in double quotes as the value of {key!r}")  # noqa: TRY004
         found[key] = value
     return MappingProxyType(found)
