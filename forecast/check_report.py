@@ -32,13 +32,12 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
-from hooks.values import value_class
 
 if TYPE_CHECKING:
     from forecast.model.simulated_node import SimulatedNode
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Row:
     """One problem in the report, with the names of the RotationPolicy and NodePool that it concerns.
 
@@ -50,7 +49,7 @@ class Row:
     pool: str | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolSchedule:
     """The rotation schedule computed for one NodePool from the RotationPolicy that governs it."""
 

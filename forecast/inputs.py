@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any, Literal
 
 from typing_extensions import override
@@ -13,10 +14,9 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Note:
     """A message for the user, with the facts by which a command can leave it out."""
 
@@ -38,7 +38,7 @@ def pools_lacking_claims(
     return [p.name for p in pools if max(p.used.get("nodes", 0), nodes[p.name]) > counts[p.name]]
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Inputs:
     """The RotationPolicies, NodePools and NodeClaims that a command works on, each sorted by name.
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import Final, NamedTuple
@@ -16,7 +17,6 @@ from typing import Final, NamedTuple
 from forecast.cron import DAYS, Cron, parse_cron
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, parse_karpenter_duration
 from hooks.rotation.policy.consolidation import ALWAYS, Pause
-from hooks.values import value_class
 
 MAX_BUDGETS: Final = 50
 """The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
@@ -28,7 +28,7 @@ _LONGEST_PAUSE: Final = timedelta(days=100)
 _DEFAULT_NODES: Final = "10%"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Disruption:
     """A NodePool's ``spec.disruption``, with Karpenter's defaults applied."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from forecast.model.fleet import Fleet
@@ -17,10 +17,9 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.consolidation import ALWAYS
 from hooks.rotation.policy.schedule import deadline
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PauseEffects:
     """What happens to the existing nodes of frozen NodePools. Expiries are in the order of their times."""
 

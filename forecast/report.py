@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime, tzinfo
 from typing import Final
 
@@ -35,7 +36,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
-from hooks.values import value_class
 
 _THROUGHPUT_CODES: Final = frozenset(
     {Code.THROUGHPUT_BELOW_ARRIVAL, Code.THROUGHPUT_BURST_SHORTFALL}
@@ -52,7 +52,7 @@ JOB_NOTE: Final = Note(
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Report:
     """A rotation forecast together with configuration problems (``findings``) and notes for the user.
 

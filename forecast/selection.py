@@ -6,7 +6,7 @@ The whole cluster is simulated first, so the part always agrees with the full pl
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -20,7 +20,6 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.values import value_class
 
 WITHOUT_WINDOW: Final = timedelta(hours=24)
 """How far ``--next-window`` looks ahead if none of the selected NodePools has a window in the plan."""
@@ -36,7 +35,7 @@ class SelectionError(ValueError):
         self.flag = flag
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Selection:
     """What the user asks about. A member that is None does not restrict the answer."""
 

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from forecast.inputs import Inputs
 from forecast.model.fleet import Fleet
 from hooks.rotation.model.policy import Policy
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Snapshot:
     """The parsed objects of a cluster at one point in time."""
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from enum import StrEnum
 from functools import partial
@@ -21,7 +21,6 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.durations import parse_flag_duration
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.values import value_class
 
 PREFIX: Final = "NODEROTATION_"
 WRITE_DEADLINE_MARGIN: Final = timedelta(seconds=2)
@@ -61,7 +60,7 @@ class Only(StrEnum):
     EVICTION = "eviction"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Settings:
     """The configuration of a server process, which serves Metacontroller's hooks or the eviction webhook.
 
@@ -123,7 +122,7 @@ class SettingsError(Exception):
         self.problems = problems
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Option:
     """The definition of one server setting, which is available as an environment variable and a flag.
 

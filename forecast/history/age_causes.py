@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -20,7 +20,6 @@ from hooks.rotation.context import View
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import GovernanceKind
-from hooks.values import value_class
 
 _WHICH_ATTEMPT: Final = re.compile(r"^Attempt \d+ to rotate NodeClaim \S+ failed\. ")
 _WITHOUT_VALID_POLICY: Final = {
@@ -29,7 +28,7 @@ _WITHOUT_VALID_POLICY: Final = {
 }
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class AgeCause:
     """Why a node is over the limit. Many nodes can share ``summary``, and ``detail`` is about one node."""
 

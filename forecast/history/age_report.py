@@ -19,10 +19,9 @@ from forecast.wording import counted
 from hooks.history.model import BlockedBy, Outcome
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Row:
     """One node of the report. The verdict is the worse of those on its age and its image, if there is any."""
 

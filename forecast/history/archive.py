@@ -12,10 +12,9 @@ from hooks import names
 from hooks.history.model import NOT_GOVERNED, Interval, NodeInventory, RotationRecord
 from hooks.lazy import lazy
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class InvalidObject:
     """A RotationRecord or NodeInventory that cannot be parsed. ``pool`` is empty if it is not known."""
 

@@ -30,7 +30,6 @@ from forecast.wording import counted
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.policy.due import is_requested
-from hooks.values import value_class
 
 _CLOCK_SKEW: Final = timedelta(minutes=5)
 _TYPO_SIMILARITY: Final = 0.8
@@ -45,7 +44,7 @@ class ImageState(StrEnum):
     GONE = "gone"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ImageUse:
     """What is known about the nodes with one image."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -22,7 +22,6 @@ from hooks.history.model import (
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
-from hooks.values import value_class
 
 RUNNING: Final = "Running"
 """The state of a node that existed at the end of the period."""
@@ -41,7 +40,7 @@ class Verdict(StrEnum):
     WITHIN = "within"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeAge:
     """One node's life up to its end, or up to the end of the period.
 

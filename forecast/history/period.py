@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
@@ -10,13 +11,12 @@ from typing_extensions import override
 
 from forecast.wording import local
 from hooks.rotation.model.durations import format_human_duration
-from hooks.values import value_class
 
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 """The earliest start of a period."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Period:
     """A period that includes both of its ends, and the time zone in which times are shown."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import dataclass
 
 from forecast.history.archive import Archive
 from forecast.history.incidents import PoolIncident, incidents_of
@@ -12,10 +13,9 @@ from forecast.history.unknowns import MISSING_CLAIMS, MISSING_INPUT, NO_POLICY, 
 from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
 from hooks.protocol.suggestions import closest_names
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Filters:
     """What the user asked for. An empty member selects everything."""
 
@@ -37,7 +37,7 @@ class Filters:
         return not self.workload or any(self.workload in workload_names(each) for each in workloads)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class History:
     """The result of ``noderotation history``."""
 

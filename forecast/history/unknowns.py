@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -25,7 +26,6 @@ from hooks.history.gaps import declared_gaps
 from hooks.history.model import Interval, NodeInventory, Outcome
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.name_lists import format_name_list
-from hooks.values import value_class
 
 ATTEMPT_NOT_RECORDED: Final = "AttemptNotRecorded"
 MISSING_CLAIMS: Final = "MissingNodeClaims"
@@ -57,7 +57,7 @@ class PoolGap(NamedTuple):
     until: datetime
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Unknown:
     """One kind of thing that the history cannot show."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.rotation.checks.deregistration import deregistered_since
@@ -11,10 +11,9 @@ from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import ParsedTime
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ActiveRotation:
     """A rotation that is in progress in the cluster snapshot.
 

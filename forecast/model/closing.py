@@ -8,7 +8,7 @@ that runs now and is expected to end later than that is awaited until its own en
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from heapq import heapreplace
 
@@ -24,7 +24,6 @@ from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.state.closed_nodes import closed_since
-from hooks.values import value_class
 
 
 def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reason]:
@@ -102,7 +101,7 @@ class ClosingPredictor:
         return begin if begin == NEVER else add_clamped(begin, self._lead)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClosedNode:
     """A Node that is closed to new Pods now, and the Pods that its rotation waits for."""
 
@@ -121,7 +120,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
         yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PlannedClosing:
     """A Node that is open now, and the time at which the forecast closes it to new Pods."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime
 
 from forecast.model.attempts import TICK
@@ -20,7 +21,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import CachingReader
-from hooks.values import replace
 
 
 def without_rotations(pool: Pool) -> Pool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.simulated_node import Assumptions, SimulatedNode
@@ -12,10 +13,9 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.calendar import merge_exclusions, time_outside
 from hooks.rotation.policy.schedule import expected_wait_after_ready
 from hooks.rotation.policy.windows import occurrences, split_long_occurrences
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class WindowDemand:
     """The number of nodes that need rotation in one maintenance window, and how many rotations fit in it."""
 

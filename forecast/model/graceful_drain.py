@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -14,9 +14,12 @@ from hooks.drain.reasons import Answer, Reason
 from hooks.drain.rollout import Obstacle, find_obstacle
 from hooks.drain.tracking import timeout_of
 from hooks.rotation.model.selectors import Requirement, Selector, matches
-from hooks.values import value_class
 
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
+_DEFAULT_TERMS: Final = DrainContext(LONG_AGO, DEFAULT_TIMEOUT)
+_DEFAULT_SELECTOR: Final = Selector(
+    (), (Requirement(_NAME_LABEL, "NotIn", names.UNPROTECTED_NAMESPACES),)
+)
 
 
 class Protection(NamedTuple):
@@ -33,17 +36,15 @@ class Protection(NamedTuple):
     lacks: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DrainRules:
     """The settings of the eviction webhook, and the namespaces for which the API server calls it."""
 
-    terms: DrainContext = DrainContext(LONG_AGO, DEFAULT_TIMEOUT)
+    terms: DrainContext = _DEFAULT_TERMS
     has_settings: bool = False
     """Whether the input has the webhook's ConfigMap."""
     is_preview: bool = False
-    selector: Selector = Selector(
-        (), (Requirement(_NAME_LABEL, "NotIn", names.UNPROTECTED_NAMESPACES),)
-    )
+    selector: Selector = _DEFAULT_SELECTOR
     namespace_labels: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
     @property

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -20,7 +21,6 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
-from hooks.values import value_class
 
 DRAIN_FORCED: Final = "DrainForced"
 SINGLE_REPLICA: Final = "SingleReplica"
@@ -34,7 +34,7 @@ SINGLE_REPLICA_ADVICE: Final = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Obstacle:
     """One problem that will prevent or disturb the rotation of one node, with an explanation and advice."""
 

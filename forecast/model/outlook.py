@@ -7,6 +7,7 @@ succeed and that Pods find nodes. If the cluster contradicts that assumption now
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -18,12 +19,11 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.values import value_class
 
 _VERIFYING: Final = frozenset({Reason.AWAITING_REPLACEMENT, Reason.AWAITING_CANARY})
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Outlook:
     """When a NodePool's wait ends, and when its due nodes will have been rotated. None means unknown."""
 
@@ -33,7 +33,7 @@ class Outlook:
     """Whether the cluster contradicts the simulation."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Timers:
     """The times that are known without a simulation."""
 

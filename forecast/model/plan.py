@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.demand import WindowDemand, demand_per_window
@@ -21,10 +22,9 @@ from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from hooks.rotation.state.halt import halt_of
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolPlan:
     """The forecast for one NodePool: its nodes, maintenance windows, problems and suggested fixes."""
 
@@ -45,7 +45,7 @@ class PoolPlan:
         return None if self.policy is None else halt_of(self.pool, self.policy)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Plan:
     """The forecast of all rotations and node expiries in ``[now, until)``.
 

@@ -7,7 +7,7 @@ cluster snapshot.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from forecast.model import causes
@@ -38,10 +38,9 @@ from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.status import Phase
 from hooks.rotation.selection.candidates import rotation_queue
 from hooks.rotation.state.lanes import lanes_to_sync
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RotationProgress:
     """The current phase of a rotation in progress, and how long the rotation has been in that phase."""
 
@@ -60,7 +59,7 @@ class RotationProgress:
     """When the wait for the load balancers ends, if that wait has begun and the drain has not."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolStatusReport:
     """The current status of one NodePool: its active rotations, what blocks it, and its due nodes."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime
 
 from forecast.model.fleet import Fleet
@@ -10,10 +11,9 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.images import images_to_pull
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PrePullStatus:
     """How far the images of a rotation's Pods have been pulled onto the successor."""
 

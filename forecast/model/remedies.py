@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from forecast.model.event_queue import ForecastTooLarge
@@ -30,7 +30,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.timetable import Timetable
-from hooks.values import value_class
 
 Results: TypeAlias = Mapping[str, list[SimulatedNode]]
 """The simulated nodes of each NodePool, by NodePool name."""
@@ -41,7 +40,7 @@ _MAX_NODES_IN_TOTAL: Final = 8000
 """The most simulated nodes, added up over all policies, for which changes are tested."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Remedy:
     """A suggested RotationPolicy change, such as longer windows, and how many nodes the change helps.
 

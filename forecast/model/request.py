@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -19,7 +19,6 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.due import is_requested
-from hooks.values import value_class
 
 _IMAGE_DRIFT: Final = r"AMI|Image|NodeClass|K8sVersion|^(Drifted)?$"
 """Matches the reasons of a Drifted condition that can mean a new image."""
@@ -30,7 +29,7 @@ class UnknownImageError(ValueError):
     """No node has an image that the user has named. The message lists the images that exist."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Selectors:
     """The conditions that a NodeClaim must all meet. It needs only one of the ``images``."""
 
@@ -51,7 +50,7 @@ class Selectors:
         )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Request:
     """The NodeClaims that a user wants replaced, and the annotations that make them due."""
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
@@ -39,7 +39,6 @@ from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import HORIZON
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.state.halt import describe_halt, halt_of
-from hooks.values import value_class
 
 NO_POLICY: Final = (
     "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
@@ -47,7 +46,7 @@ NO_POLICY: Final = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RequestEstimate:
     """A prediction of when the nodes that a user requested will be gone, and of what delays them."""
 

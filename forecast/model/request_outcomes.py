@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
 
@@ -30,7 +30,6 @@ from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import NOT_GOVERNED, resolve_governance
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.timetable import Timetable
-from hooks.values import value_class
 
 QUEUE_CAUSES: Final = frozenset(
     {causes.WINDOWS_FULL, causes.NO_WINDOW, causes.DUE_TOO_LATE, Reason.WORKLOAD_BUSY}
@@ -40,7 +39,7 @@ _OVERDUE_AFTER: Final = timedelta(hours=1)
 """How long after its predicted end a drain counts as stuck, although no Pod appears to block it."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Outcome:
     """The predicted end of one requested node."""
 
@@ -71,7 +70,7 @@ class Outcome:
         return first or self.blocker or self.wait or Cause(code)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RequestProgress:
     """How far the requests for the nodes of one NodePool have come."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
@@ -17,7 +18,6 @@ from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.due import is_requested
-from hooks.values import replace
 
 
 class Rotations:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from forecast.model import causes
@@ -20,10 +20,9 @@ from hooks.rotation.model.records import Broken, DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.state.halt import halt_of
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class SkippedNode:
     """A due node that is not rotated now, because its drain would harm a Pod."""
 
@@ -33,7 +32,7 @@ class SkippedNode:
     """From when the node is rotated anyway, or None if it never is."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DriftLoop:
     """A drift loop in a NodePool. ``message`` explains the loop and what to do about it."""
 
@@ -41,7 +40,7 @@ class DriftLoop:
     message: str
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class SafetyStatus:
     """Whether a NodePool is halted, which rotations it is verifying, and which nodes it skips."""
 

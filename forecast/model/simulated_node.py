@@ -22,10 +22,9 @@ from hooks.rotation.policy.schedule import (
     expected_rotation_time,
     expected_wait_after_ready,
 )
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Assumptions:
     """The inputs of a forecast that cannot be read from the cluster, such as how long a drain takes."""
 
@@ -65,7 +64,7 @@ class Assumptions:
         return self.drain if limit is None else min(self.drain, limit)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Cause:
     """The reason why a node expires, or has to be drained before its replacement exists.
 
@@ -79,7 +78,7 @@ class Cause:
     """Advice for this case, such as a tested change, or "" if the general advice for ``code`` applies."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ExpectedHazard:
     """A reason why the drain of a node would harm a Pod, and how long the forecast expects it to last."""
 
@@ -92,7 +91,7 @@ class ExpectedHazard:
     """Whether ``until`` is the assumed end of a Job, which can turn out to be wrong."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeLoad:
     """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
@@ -134,7 +133,7 @@ class NodeLoad:
         return tuple(each.hazard for each in self.hazards if each.until is None or at < each.until)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Attempt:
     """One simulated attempt to rotate a node: when it starts, deletes the old NodeClaim and ends.
 
@@ -161,7 +160,7 @@ class Attempt:
     """Whether the NodePool is halted, and the rotation tries a changed revision on the failed node."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DriftReplacement:
     """Karpenter's own replacement of a Drifted node."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -29,12 +29,11 @@ from forecast.model.verification import Evidence
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.values import value_class
 
 _SPAN_GROWTH: Final = 8
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class InitialPoolState:
     """One NodePool at the start of a simulation, with its nodes and the RotationPolicy that selects it."""
 

@@ -8,7 +8,7 @@ their Pods only wait for a new node that is still starting.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -23,12 +23,11 @@ from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Move, Revision, Workload
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.records import blocks_lane, recovery_deadline
-from hooks.values import value_class
 
 _RECHECK_INTERVAL: Final = timedelta(hours=1)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PendingVerification:
     """A finished rotation in the snapshot whose verification still blocks its lane."""
 
@@ -46,7 +45,7 @@ class PendingVerification:
         return not self.awaited and self.until > self.recovered_by
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Evidence:
     """What the snapshot shows about the revision of a NodePool's next node, and about its last rotations."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 
 from forecast.model.alone import build_alone
@@ -16,10 +16,9 @@ from forecast.suggest.needs import Needs, Request
 from forecast.suggest.runs import SHORTEST_SPAN, Forecaster, plan_runs
 from forecast.wording import counted, local
 from hooks.rotation.model.policy import Policy
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolForecast:
     """What happens to the nodes of one NodePool, with the usual durations."""
 

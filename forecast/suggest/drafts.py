@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import count
 
@@ -17,10 +17,9 @@ from forecast.suggest.selectors import POLICY_LABEL, selector_for, winning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Draft:
     """A suggested policy, and the NodePools that it is written for."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from fractions import Fraction
 from math import ceil
@@ -30,7 +30,6 @@ from hooks.rotation.successor.nodepool_limits import (
     limits_blocking_successor,
     with_minimum_cpus,
 )
-from hooks.values import value_class
 
 NAME: Final = "suggested"
 """The name of the first suggested policy. The names of the others begin with it."""
@@ -38,7 +37,7 @@ GIB: Final = 2**30
 _OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Request:
     """What the user has asked for with flags. None stands for a flag that was not given."""
 
@@ -62,7 +61,7 @@ class Request:
         return pool not in self.skipped_pools and (not self.pools or pool in self.pools)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Needs:
     """What one NodePool needs so that its nodes are rotated."""
 

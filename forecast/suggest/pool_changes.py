@@ -6,7 +6,7 @@ import json
 import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from forecast.model.fleet import Fleet
@@ -17,12 +17,11 @@ from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
-from hooks.values import value_class
 
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolChange:
     """One change to some NodePools."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
@@ -15,7 +16,6 @@ from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.values import value_class
 
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
@@ -23,7 +23,7 @@ MORE_HOURS: Final = "To rotate more nodes in time, allow more hours with --days,
 _TIMING: Final = SHORT_OF_TIME | {causes.ATTEMPTS_FAILED, Reason.JOB_RUNNING}
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Problem:
     """The nodes of one NodePool that have the same bad outcome for the same reason."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from forecast.check_report import PoolSchedule, Row, build_check_report
@@ -28,10 +28,9 @@ from forecast.suggest.runs import SHORTEST_SPAN
 from forecast.suggest.tuning import pessimistic, tune
 from forecast.wording import counted, named
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Suggestion:
     """The suggested policies, and what the forecast says about them."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from math import ceil
@@ -29,7 +29,6 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.values import value_class
 
 _SHORTEST_SLOW_SPAN: Final = timedelta(days=10)
 SLOWDOWN: Final = 1.5
@@ -40,7 +39,7 @@ _LEAST_GAIN: Final = 0.05
 """The share of one NodePool's late nodes that a setting must save to be kept."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Scope:
     """The facts that limit how far one policy can be changed."""
 

@@ -14,7 +14,7 @@ import math
 import operator
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Final
@@ -37,7 +37,6 @@ from hooks.settings import Settings
 from hooks.telemetry.drain_metrics import EvictionMetrics
 from hooks.telemetry.drainlog import DrainLog
 from hooks.telemetry.log import get_logger
-from hooks.values import replace
 
 MAX_PATCH_ATTEMPTS: Final = 200
 """The most patches of one review. If every patch conflicts, the review's deadline usually passes first."""

@@ -9,6 +9,7 @@ The cache is empty when the process starts.
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, TypeAlias
@@ -17,7 +18,6 @@ from hooks.drain.consequences import Verdict
 from hooks.drain.last_replica import DENIALS
 from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
 from hooks.lru import LRUCache
-from hooks.values import replace, value_class
 
 MAX_REMEMBERED_PODS: Final = 10_000
 """The maximum number of Pods to remember. The least recently requested Pod is forgotten first."""
@@ -30,7 +30,7 @@ Key: TypeAlias = tuple[str, ...]
 """The cache key for a Pod: its UID, or its namespace and name if reading the Pod failed."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class MemoryEntry:
     """A cache entry with the earlier denials of a Pod's eviction and the time of the latest attempt."""
 

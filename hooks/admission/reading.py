@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, TypeVar
 
 from hooks.cluster.drain import DrainApi
@@ -31,7 +31,6 @@ from hooks.drain.model import (
 from hooks.drain.nodes import SPOT_INTERRUPTED, may_be_interrupted
 from hooks.protocol.apps import parse_deployment, parse_node, parse_pod, parse_replica_set
 from hooks.protocol.storage import is_single_node_claim
-from hooks.values import replace
 
 Value = TypeVar("Value")
 NODE_READ_TIMEOUT: Final = 1.0

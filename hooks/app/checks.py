@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import hmac
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 
 from flask import request
@@ -21,10 +22,9 @@ from werkzeug.exceptions import (
 )
 
 from hooks.app.errors import JSON
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HookToken:
     """The bearer token that callers of the hooks must present, stored in the file at ``path``.
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from flask import Response, g, request
@@ -25,7 +26,6 @@ from werkzeug.exceptions import (
 from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
 from hooks.telemetry.log import get_logger
-from hooks.values import value_class
 
 JSON: Final = "application/json"
 INTERNAL_SERVER_ERROR: Final = 500
@@ -52,7 +52,7 @@ exception does not name one.
 """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Problem:
     """An HTTP error response: the status, and the fields of the ``error`` object in its JSON body."""
 

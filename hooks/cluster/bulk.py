@@ -15,13 +15,12 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, NotServed
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
-from hooks.values import value_class
 
 _SMALL_PAGES: Final = {"limit": "50"}
 """The page size of a sweep's lists. Nodes are large, and the API cannot select them by annotation."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Kind:
     """A Kubernetes kind to list and edit in bulk: its name, such as ``NodePool``, and its API path.
 
@@ -34,7 +33,7 @@ class Kind:
     custom: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Change:
     """A record of one object that was patched or deleted.
 
@@ -48,7 +47,7 @@ class Change:
     keys: tuple[str, ...] = ()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Failure:
     """A record of one object that could not be patched or deleted, with the error message.
 

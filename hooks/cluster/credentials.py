@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -22,7 +23,6 @@ from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 
 from hooks.cluster.errors import NotConfigured
 from hooks.cluster.impersonation import Headers, impersonation_headers
-from hooks.values import value_class
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
@@ -36,7 +36,7 @@ Authorization = Callable[[], str | None]
 """A function that returns the Authorization header for the next request, or None to omit the header."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClusterAccess:
     """The settings for connecting to an API server: its address, TLS settings and credentials.
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from hooks.cluster.connection import JSON, JSON_PATCH, NO_QUERY, OK, Connection
@@ -18,12 +19,11 @@ from hooks.cluster.responses import Json, error_of, json_object
 from hooks.cluster.transport import Request, Response
 from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.reader import Reader
-from hooks.values import value_class
 
 _DRY_RUN: Final = "All"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DryRunResult:
     """The API server's response to a dry run. ``error`` is None if the request was admitted."""
 

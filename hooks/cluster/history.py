@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, TypeVar
 
@@ -19,14 +20,13 @@ from hooks.history.model import NodeInventory, RotationRecord
 from hooks.history.retention import StoredRecord
 from hooks.protocol.history import parse_node_inventory
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.values import value_class
 
 T = TypeVar("T")
 
 _METADATA: Final = "application/json;as=PartialObjectMetadata{};g=meta.k8s.io;v=v1,application/json"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HistoryApi:
     """Reads and writes the objects of the history. Every method raises a ClusterError if its call fails."""
 

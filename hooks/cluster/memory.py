@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from threading import Lock
@@ -27,7 +28,6 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
-from hooks.values import value_class
 
 Value = TypeVar("Value")
 
@@ -61,7 +61,7 @@ class Trust(Enum):
     """Also the recent copies of things that the request does not contain."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Patchable(Generic[Value]):
     """A parsed Node or NodeClaim, with the part of its JSON from which a patch is built."""
 
@@ -69,7 +69,7 @@ class Patchable(Generic[Value]):
     json: Json
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Copy:
     """The result of one read."""
 

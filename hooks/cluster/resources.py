@@ -7,15 +7,15 @@ every NodeClaim.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 from urllib.parse import quote
 
 from hooks import names
 from hooks.cluster.errors import NotFound
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Resource:
     """A Kubernetes resource: the path of its API group (``/apis/karpenter.sh/v1``) and its plural name."""
 

@@ -11,6 +11,7 @@ changes, and the caller reports the result.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Final
@@ -50,7 +51,6 @@ from hooks.rotation.state.annotations import record_attempt_end
 from hooks.rotation.state.closed_nodes import reopen_change
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.successor.placeholder import label_value
-from hooks.values import value_class
 
 NODEPOOL: Final = Kind("NodePool", NODEPOOLS, custom=True)
 NODECLAIM: Final = Kind("NodeClaim", NODECLAIMS, custom=True)
@@ -89,7 +89,7 @@ class ControllerStillInstalled(ClusterError):
     """The uninstall cleanup cannot start, because noderotation's DecoratorController still exists."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class SweepResult:
     """The objects that a startup or uninstall cleanup patched or deleted, and the errors that it met."""
 

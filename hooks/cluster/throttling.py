@@ -9,13 +9,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 from math import ceil
 from typing import Final
 
 from hooks.cluster.transport import Response
-from hooks.values import value_class
 
 MAX_RETRIES: Final = 5
 """How often a command repeats one request, or continues one list whose continue token has expired."""
@@ -23,7 +23,7 @@ MAX_WAIT: Final = 60
 """The longest wait before a retry, in seconds. If the API server asks for more, the command fails."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Retries:
     """Lets a connection repeat rejected requests. ``notify`` receives a sentence about each retry."""
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 import zlib
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Final
 
 import urllib3
@@ -21,8 +22,6 @@ from urllib3.exceptions import (
 )
 from urllib3.response import BaseHTTPResponse
 
-from hooks.values import value_class
-
 CONNECT_TIMEOUT: Final = 3.0
 """The timeout for opening a connection, in seconds. It is short enough to leave time for one retry."""
 CHUNK_SIZE: Final = 65536
@@ -31,7 +30,7 @@ MAX_DECOMPRESSED_SIZE: Final = 128 * 2**20
 _GZIP_FORMAT: Final = zlib.MAX_WBITS | 16
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Request:
     """An HTTP request to the API server. ``payload`` is None if the request has no body."""
 
@@ -41,7 +40,7 @@ class Request:
     payload: bytes | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Response:
     """An HTTP response from the API server, with any status code."""
 

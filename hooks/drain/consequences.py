@@ -6,6 +6,7 @@ that table names the function in this module that builds the row's messages, pat
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -18,7 +19,6 @@ from hooks.drain.rollout import Obstacle, find_obstacle
 from hooks.drain.spare_nodes import annotations_for_replaced_pod
 from hooks.drain.tracking import format_span, format_stamp, timeout_of, validate_annotations
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
-from hooks.values import value_class
 
 MESSAGE_PREFIX: Final = "noderotation graceful-drain"
 """The prefix of every message and warning that is sent to the client that asked for the eviction."""
@@ -36,7 +36,7 @@ ADVICE: Final = {
 _SECOND: Final = timedelta(seconds=1)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Consequences:
     """What the webhook does besides allowing or denying an eviction: messages, a Deployment patch, Events."""
 
@@ -55,7 +55,7 @@ class Consequences:
     pod_annotations: tuple[tuple[str, str], ...] = ()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Verdict:
     """The decision to allow or deny an eviction, with its reason, messages, Deployment patch and Events."""
 

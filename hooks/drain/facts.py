@@ -6,6 +6,7 @@ Each condition is a property of :class:`Facts`, computed from the objects that h
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import TypeVar
 
@@ -25,7 +26,6 @@ from hooks.drain.model import (
     Unread,
 )
 from hooks.drain.tracking import State, Tracking, timeout_of, tracking_of
-from hooks.values import value_class
 
 T = TypeVar("T")
 _FINISHED_PHASES = frozenset({"Succeeded", "Failed"})
@@ -41,7 +41,7 @@ def _require(value: T | ReadFailure | Unread | None) -> T:
     return value
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Facts:
     """The conditions that decide whether one Pod eviction is allowed, each as a property.
 

@@ -8,7 +8,7 @@ on which nodes are being drained, so concurrent requests agree on it. Before the
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -20,7 +20,6 @@ from hooks.drain.model import KeptPod, Kind, Node, Pod, Read, ReadFailure, Unrea
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import MAX_CLOCK_SKEW, format_span, format_stamp, timeout_of
 from hooks.drain.writes import PatchDeployment, build_event, build_patch
-from hooks.values import value_class
 
 MAX_PODS: Final = 64
 """How many running Pods of a Deployment the webhook lists."""
@@ -58,7 +57,7 @@ def decide(facts: Facts) -> Verdict | Read:
     return _Replicas(facts, ready, record, shares_claims=len(mounting) > 1).decide()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Replicas:
     """The Ready Pods of a Deployment, in the order in which they qualify as the kept Pod."""
 

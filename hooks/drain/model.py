@@ -8,17 +8,15 @@ other modules of this package make the decisions. A missing annotation is None, 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import Final, TypeAlias
 
-from hooks.values import value_class
-
 LONG_AGO: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Malformed:
     """An annotation value that is present but cannot be parsed. ``text`` is the original value."""
 
@@ -38,7 +36,7 @@ IntOrPercent: TypeAlias = int | str | None
 """A maxSurge or maxUnavailable value: a number, a percentage string, or None for the default of 25%."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DrainContext:
     """The current time and the settings of the eviction webhook."""
 
@@ -51,7 +49,7 @@ class DrainContext:
     protect_last_replica: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Review:
     """The fields of an AdmissionReview request that are needed to decide on the eviction of a Pod."""
 
@@ -66,7 +64,7 @@ class Review:
     """The Pod UID in the Eviction's deleteOptions.preconditions.uid, or None if it is not set."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Owner:
     """One entry of an object's metadata.ownerReferences."""
 
@@ -77,7 +75,7 @@ class Owner:
     controller: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Toleration:
     """One toleration of a Pod. An empty key, an empty effect or a value of None matches anything."""
 
@@ -86,7 +84,7 @@ class Toleration:
     value: str | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Taint:
     """One taint of a Node. A cordon is represented as the node.kubernetes.io/unschedulable taint."""
 
@@ -95,7 +93,7 @@ class Taint:
     value: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Node:
     """A Pod's Node, reduced to the fields that show whether the Node is being drained or terminated."""
 
@@ -110,7 +108,7 @@ class Node:
     """Whether the Node is the old node of a rotation."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Pod:
     """A Pod that is being evicted, or its replacement, reduced to fields such as owners and readiness."""
 
@@ -131,7 +129,7 @@ class Pod:
     has_do_not_disrupt: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class KeptPod:
     """The ``kept-pod`` annotation of a Deployment. A part that is missing or invalid has its default."""
 
@@ -142,7 +140,7 @@ class KeptPod:
     """When this Pod took the place of another kept Pod."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ReplicaSet:
     """The ReplicaSet that controls a Pod, reduced to its identity, owners, revision and Pod template."""
 
@@ -158,7 +156,7 @@ class ReplicaSet:
     """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Strategy:
     """A Deployment's spec.strategy, which defines how the Deployment replaces its Pods."""
 
@@ -167,7 +165,7 @@ class Strategy:
     max_unavailable: IntOrPercent = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Deployment:
     """The fields of a Deployment that the eviction webhook needs to decide on a rolling restart.
 
@@ -243,7 +241,7 @@ class Deployment:
         return f"{self.namespace}/{self.name}"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ReadFailure:
     """A failed read from the API server, with the error message. The object may or may not exist."""
 
@@ -268,7 +266,7 @@ class Kind(Enum):
     CLAIM = "PersistentVolumeClaim"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Read:
     """An object that must be read from the API server before an eviction can be decided."""
 
@@ -280,7 +278,7 @@ class Read:
     """The row of the decision table at which to continue after the read."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DenialHistory:
     """An in-memory record of the webhook's earlier denials of one Pod's eviction.
 
@@ -298,7 +296,7 @@ class DenialHistory:
     """Whether this process has written a rollout request for the Pod to its Deployment."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class EvictionCase:
     """An eviction request, together with the Kubernetes objects that have been read for it so far."""
 
@@ -319,7 +317,7 @@ class EvictionCase:
     replica_nodes: Mapping[str, Node | ReadFailure | None] = field(default_factory=dict)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RemainingPod:
     """The Pod that is left after the rollout of a single-replica Deployment, and the Pod's Node."""
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final
 
@@ -32,7 +32,6 @@ from hooks.drain.tracking import (
     validate_annotations,
 )
 from hooks.drain.writes import DeploymentEvent, Finding, PatchDeployment, build_event, build_patch
-from hooks.values import value_class
 
 _MAX_QUOTE_LENGTH: Final = 400
 RESYNC: Final = timedelta(seconds=10)
@@ -41,7 +40,7 @@ SHORT_RESYNC: Final = timedelta(seconds=2)
 """The resync interval after a patch conflict, and while waiting for another rollout to finish."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Ending:
     """The outcome and duration of a rollout that the eviction webhook requested, for logs and metrics."""
 
@@ -54,7 +53,7 @@ class Ending:
     took: timedelta | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Step:
     """What the Deployment sync hook must do next: start a rollout, wait for it, or report how it ended.
 
@@ -81,7 +80,7 @@ class Step:
     """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class View:
     """A Deployment, the eviction webhook's request to roll it out, and the current time and settings.
 
@@ -103,7 +102,7 @@ class View:
         return self.begun or self.deployment.rolled_for == self.tracking.since
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Row:
     """One rule of the Deployment sync hook, such as "if the rollout is still running, check again later"."""
 

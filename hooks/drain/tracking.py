@@ -7,6 +7,7 @@ This module also validates the ``rollout-timeout`` annotation. It compares parse
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Final
@@ -14,7 +15,6 @@ from typing import Final
 from hooks import names
 from hooks.drain.model import Deployment, DrainContext, Malformed
 from hooks.drain.writes import Code, Finding
-from hooks.values import value_class
 
 MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
 """How far in the future the ``restarted-at`` annotation may be, to allow for clock skew between machines."""
@@ -38,7 +38,7 @@ class State(Enum):
     TIMED_OUT = "timed out"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Tracking:
     """The eviction webhook's request for a rollout of a Deployment, with its state and its time limit."""
 

@@ -8,6 +8,7 @@ the rows.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass, replace
 from typing import Final
 
 from hooks.drain import consequences, last_replica
@@ -16,12 +17,11 @@ from hooks.drain.facts import Facts
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
 from hooks.drain.tracking import State
-from hooks.values import replace, value_class
 
 __all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Row:
     """One rule that allows or denies an eviction. The webhook applies the first rule that matches."""
 

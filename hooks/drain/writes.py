@@ -6,15 +6,15 @@ These are plain values. :mod:`hooks.cluster` sends the patches and Events to the
 from __future__ import annotations
 
 import hashlib
+from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
 from hooks import names
 from hooks.drain.model import Deployment
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PatchDeployment:
     """A patch to a Deployment that is only applied if the Deployment's resourceVersion is unchanged."""
 
@@ -33,7 +33,7 @@ class PatchDeployment:
 
 # An Event that reports a change to the Deployment is created after the change has succeeded, and never
 # delays the change.
-@value_class
+@dataclass(frozen=True, slots=True)
 class DeploymentEvent:
     """An Event to create for a Deployment, in the Deployment's namespace."""
 
@@ -56,7 +56,7 @@ class Code(StrEnum):
     TRACKING_AHEAD = "TrackingAhead"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Finding:
     """A report that a Deployment annotation is invalid, with a message that explains the consequence."""
 

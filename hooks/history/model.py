@@ -12,8 +12,6 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from hooks.values import value_class
-
 
 class Outcome(StrEnum):
     """How an attempt or a node ended."""
@@ -34,7 +32,7 @@ class Outcome(StrEnum):
         return self not in {Outcome.FAILED, Outcome.CANCELLED}
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class BlockedBy:
     """Why noderotation had not rotated a node that was due. ``reason`` is a code, such as ``Frozen``."""
 
@@ -42,7 +40,7 @@ class BlockedBy:
     message: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeFacts:
     """The node that a record is about. ``name`` is the name of the Node."""
 
@@ -59,7 +57,7 @@ class NodeFacts:
     """The node's age at the record's ``endedAt``."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Successor:
     """The node that took over the old node's Pods. ``name`` is the name of the Node."""
 
@@ -68,7 +66,7 @@ class Successor:
     image_id: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Times:
     """When each phase of an attempt began, and when the attempt or the node ended."""
 
@@ -81,7 +79,7 @@ class Times:
     """Set only if the end was not observed promptly. The end then lies between this time and ``ended_at``."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RotationRecord:
     """One attempt to rotate a node, or the end of a node that noderotation did not rotate."""
 
@@ -106,7 +104,7 @@ class RotationRecord:
     more_workloads: int = 0
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Attempt:
     """An attempt that has no record yet. The fields mean the same as in :class:`RotationRecord`."""
 
@@ -128,7 +126,7 @@ class Attempt:
     """Failed or Cancelled, once the end of the attempt is certain."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class TrackedNode:
     """A node whose end has not been recorded yet. A NodeClaim is tracked once it has a Node."""
 
@@ -174,7 +172,7 @@ UNCONFIRMED: Final = "Unconfirmed"
 """The cause of the gap after the last write of an inventory. An idle hook server writes nothing."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Gap:
     """A period for which records can be missing. ``until`` is None if the period has not ended."""
 
@@ -187,7 +185,7 @@ VERIFICATION_FAILED: Final = "VerificationFailed"
 HALTED: Final = "Halted"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Incident:
     """A rotation whose workloads or new node were unhealthy afterwards, or a halt of the NodePool."""
 
@@ -203,7 +201,7 @@ class Incident:
     """Why the halt ended, if it ended by itself."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeInventory:
     """The nodes of one NodePool whose end is not recorded yet, and the periods that the history covers."""
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any, Final, Literal, NotRequired
 
@@ -20,7 +21,6 @@ from hooks.drain.model import Review
 from hooks.protocol.common_fields import Name
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.validation import from_bytes
-from hooks.values import value_class
 
 V1: Final = "admission.k8s.io/v1"
 V1BETA1: Final = "admission.k8s.io/v1beta1"
@@ -35,7 +35,7 @@ These are the limits of Kubernetes. The webhook must neither store a longer valu
 """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class AdmissionRequest:
     """A parsed AdmissionReview, with everything that the eviction webhook needs to decide and respond.
 

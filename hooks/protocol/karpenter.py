@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from types import MappingProxyType
@@ -61,7 +62,6 @@ from hooks.rotation.model.records import (
     Unrecovered,
 )
 from hooks.rotation.model.selectors import Requirement
-from hooks.values import replace
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
 from itertools import takewhile
 from types import MappingProxyType
 from typing import Any, Final
@@ -31,7 +32,6 @@ from hooks.protocol.validation import adapter_for, format_field_path
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.quantity import parse_quantity
-from hooks.values import value_class
 
 Json = dict[str, Any]
 
@@ -82,7 +82,7 @@ _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist", "Gte", "Lte", "Gt"
 _LABEL_VALUE: Final = re.compile("([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolFile:
     """The result of parsing a NodePool manifest from a file.
 

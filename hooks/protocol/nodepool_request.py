@@ -10,6 +10,7 @@ Recorded requests are in tests/fixtures/recorded.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Final, Generic, TypeVar
 
 from msgspec import Raw, Struct, field, json
@@ -30,13 +31,12 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.values import value_class
 
 S = TypeVar("S")
 V = TypeVar("V")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class SyncRequest:
     """A parsed request to ``/sync/nodepool``: the NodePool and the objects that Metacontroller sent with it.
 

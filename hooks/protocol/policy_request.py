@@ -12,6 +12,7 @@ Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated, Any, Final, NotRequired
 
@@ -31,10 +32,9 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.halted_condition import HALTED
 from hooks.rotation.reports.ready_condition import PreviousCondition
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PolicyRequest:
     """A parsed request to ``/sync/rotationpolicy``, with the inputs for computing one policy's status.
 

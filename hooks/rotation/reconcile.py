@@ -10,7 +10,7 @@ the first row whose condition is true.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -44,12 +44,11 @@ from hooks.rotation.steps.registration import record_registration
 from hooks.rotation.steps.setbacks import record_setbacks
 from hooks.rotation.steps.start import begin, give_way
 from hooks.rotation.steps.verify import review_rotations
-from hooks.values import value_class
 
 ContextT = TypeVar("ContextT")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Row(Generic[ContextT]):
     """One rule of the rotation state machine: if its conditions are true, the sync calls ``action``."""
 
@@ -68,7 +67,7 @@ class Row(Generic[ContextT]):
         )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Section(Generic[ContextT]):
     """A group of state machine rules with a shared precondition, such as "the old NodeClaim is gone"."""
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import ssl
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
@@ -17,7 +18,6 @@ from gunicorn.glogging import Logger
 
 from hooks.server.expiry import Expiry
 from hooks.settings import OPTIONS, Settings
-from hooks.values import value_class
 
 ALPN_PROTOCOL: Final = "http/1.1"
 """The protocol that the server selects through ALPN.
@@ -50,7 +50,7 @@ class CertificateError(Exception):
     """A certificate, key or CA file is unusable. The message is one line that explains what to change."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class CertificateFiles:
     """The paths of the PEM files with the server's certificate chain, its private key and the client CAs.
 

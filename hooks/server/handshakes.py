@@ -10,7 +10,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import partial
 from selectors import EVENT_READ, EVENT_WRITE, BaseSelector
 from typing import Final
@@ -21,7 +21,6 @@ from gunicorn.workers.gthread import TConn
 
 from hooks.server.certificates import Certificates
 from hooks.server.error_responses import build_error_response
-from hooks.values import value_class
 
 HANDSHAKE_TIME: Final = 5.0
 """The seconds within which a client must complete the TLS handshake after its connection is accepted."""
@@ -35,7 +34,7 @@ _PLAIN_HTTP_REASON: Final = "HTTP_REQUEST"
 """OpenSSL's error reason for a client that sends plain HTTP to a TLS port."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Handshakes:
     """A manager that performs the TLS handshakes of new connections in the gunicorn worker's event loop.
 

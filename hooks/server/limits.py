@@ -8,12 +8,11 @@ closing.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from operator import attrgetter
 from typing import Final
 
 from gunicorn.workers.gthread import TConn
-
-from hooks.values import value_class
 
 MAX_WAITING_ON_MAIN_ADDRESS: Final = 512
 """The maximum number of connections that wait for their client on the first listening address.
@@ -33,7 +32,7 @@ An AdmissionReview has only a few KiB.
 """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class WaitingConnection:
     """A connection on which the server waits for the client to send a request, finish one, or disconnect.
 

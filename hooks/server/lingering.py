@@ -13,7 +13,7 @@ import ssl
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import partial
 from selectors import EVENT_READ, BaseSelector
 from typing import Final
@@ -21,13 +21,12 @@ from typing import Final
 from gunicorn.workers.gthread import TConn
 
 from hooks.server.reading import receive
-from hooks.values import value_class
 
 LINGER: Final = 2.0
 """The seconds for which a half-closed connection still discards the client's data before it is closed."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class LingeringConnections:
     """A manager that closes connections in two steps, so that clients do not lose the last response.
 

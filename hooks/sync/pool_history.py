@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -20,7 +21,6 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.values import value_class
 
 _MAX_WRITE_ATTEMPTS: Final = 3
 _MAX_REFUSALS: Final = 5
@@ -28,7 +28,7 @@ _MAX_REFUSALS: Final = 5
 _MAX_EVENTS: Final = 50
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Clients:
     """The API clients for one round of history work. Both have the same deadline."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 import click
@@ -18,7 +18,6 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
-from hooks.values import value_class
 from noderotation.console import to_json
 from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
 from noderotation.flags.shared import cluster_flags, grouped
@@ -31,7 +30,7 @@ from noderotation.output.layout import Block, fit_to_screen, screen_lines
 from noderotation.output.pause import FreezeChange, change_sentences, effect_blocks, pause_json
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Request:
     now: datetime
     until: datetime | None

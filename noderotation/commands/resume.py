@@ -5,6 +5,7 @@ The command only removes annotations from the NodePool. The hook server sees the
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
@@ -23,7 +24,6 @@ from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
-from hooks.values import value_class
 from noderotation.console import print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
@@ -36,7 +36,7 @@ _CANARY_NOTE: Final = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Resumption:
     """What stops a NodePool's rotations, and which annotations must be removed so that they continue."""
 

@@ -41,7 +41,6 @@ from hooks.rotation.successor.placeholder import PlaceholderContext, build_place
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
 from hooks.rotation.successor.taints import placeholder_tolerations
-from hooks.values import value_class
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from noderotation.doctor.workloads import find
@@ -124,7 +123,7 @@ def _quote(error: ClusterError) -> str:
     return error.message if isinstance(error, Refused) else str(error)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Shared:
     """The reads whose results are the same for all NodePools, and are cached."""
 
@@ -132,7 +131,7 @@ class _Shared:
     daemon_sets: Callable[[], tuple[Pod, ...]]
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Sample:
     """A NodeClaim and its Node, each parsed and as the API server returned it."""
 

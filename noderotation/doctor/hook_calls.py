@@ -11,6 +11,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final, TypeAlias
@@ -20,7 +21,6 @@ from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import PODS, event_resource_of
 from hooks.cluster.responses import Json
 from hooks.telemetry.definitions import HOOK_DURATION
-from hooks.values import value_class
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import (
     CannotCheck,
@@ -76,7 +76,7 @@ def _controller_objects(installation: Installation) -> Outcome:
     return passed(f"These controller objects exist: {', '.join(controllers)}.")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _Counters:
     """The call counters of one program, which are read through the API server's proxy to its Pods."""
 

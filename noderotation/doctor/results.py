@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from enum import StrEnum
 
 from hooks.cluster.errors import Refused
 from hooks.rotation.model.reader import ReadError
-from hooks.values import value_class
 
 
 class Status(StrEnum):
@@ -19,7 +19,7 @@ class Status(StrEnum):
     NOT_CHECKED = "notChecked"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Outcome:
     """What a check found. ``refusal`` quotes the cluster, and ``fix`` says what to change."""
 
@@ -29,7 +29,7 @@ class Outcome:
     refusal: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Result:
     """The outcome of the check with the name ``check``, for one NodePool or for the whole cluster."""
 

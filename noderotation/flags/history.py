@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import datetime, timedelta, tzinfo
 from typing import Final
 
@@ -14,7 +15,6 @@ from forecast.history.period import EPOCH, Period
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.durations import ZERO, parse_flag_duration
 from hooks.rotation.policy.zones import load_zone
-from hooks.values import value_class
 from noderotation.flags.shared import Flags, combined, grouped, source_flags
 from noderotation.flags.values import zone_flag
 from noderotation.inputs.history_source import DUMP_COMMAND
@@ -30,7 +30,7 @@ _TIME_FORMS: Final = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Scope:
     """The flags that choose the period and the NodePools, and how much of the result is shown."""
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
-from hooks.values import value_class
 from noderotation.console import InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values
@@ -27,7 +27,7 @@ MAX_JSON_BYTES: Final = 512 * MIB
 """The maximum size in bytes of an input file, after decompression."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Document:
     """One Kubernetes object, together with the name of the file that it was read from.
 

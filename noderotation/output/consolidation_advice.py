@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -30,7 +31,6 @@ from hooks.rotation.policy.consolidation import (
     time_after_window,
 )
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.values import value_class
 from noderotation.output.compact_yaml import yaml_line
 
 _KNOWN_WORD: Final = re.compile(
@@ -39,7 +39,7 @@ _KNOWN_WORD: Final = re.compile(
 """The strings that are printed without quotes. YAML could take any other string for a number or a boolean."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Advice:
     """The disruption budgets to give one NodePool, or any NodePool of a policy if ``pool`` is None."""
 

@@ -7,11 +7,10 @@ send control codes to the terminal.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final, NamedTuple, TypeAlias
 
 from forecast.wording import counted, short_node_name
-from hooks.values import value_class
 from noderotation.wrapping import STANDARD_WIDTH, terminal_width, width_of, wrap
 
 SCREEN_HEIGHT: Final = 23
@@ -77,7 +76,7 @@ def _split_title(title: str, size: int) -> tuple[str, str]:
     return min(splits, key=lambda halves: max(size, *map(len, halves)))
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Screen:
     """The space for a command's output. With ``unlimited``, nothing is cut."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from forecast.pause import PauseEffects
@@ -13,11 +14,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.policy.schedule import deadline
-from hooks.values import value_class
 from noderotation.output.layout import Block, Table
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class FreezeChange:
     """A NodePool as the command leaves it, and the end of the freeze that was in effect before."""
 

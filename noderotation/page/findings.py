@@ -16,7 +16,6 @@ from forecast.report import Report
 from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
-from hooks.values import value_class
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, LEVELS, WARNING
 from noderotation.page.overview import PoolRow
@@ -31,7 +30,7 @@ _IMPACTS: Final = {
 }
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Affected:
     """A node, Pod or workload that a cause affects."""
 

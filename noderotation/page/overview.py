@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import dataclass
 from datetime import datetime, tzinfo
 
 from forecast.model.comparison import Measures
@@ -13,12 +14,11 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted
 from hooks.rotation.model.durations import format_human_duration
-from hooks.values import value_class
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, GOOD, LEVELS, WARNING
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolRow:
     """One NodePool in the overview."""
 
@@ -55,7 +55,7 @@ class PoolRow:
         return sorted(life.deadline for life in self.plan.lives if life.missed and life.deadline)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ComingWindow:
     """One maintenance window, with all the NodePools whose windows have the same start and end."""
 

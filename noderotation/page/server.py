@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from socket import create_server
 from typing import Final
@@ -18,8 +18,6 @@ from typing import Final
 from flask import Flask, Response, jsonify, request
 from typing_extensions import override
 from werkzeug.serving import WSGIRequestHandler, make_server
-
-from hooks.values import value_class
 
 HOST: Final = "127.0.0.1"
 _ALLOWED_HOSTS: Final = frozenset({HOST, "localhost"})
@@ -31,7 +29,7 @@ _HEADERS: Final = {
 }
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _PageVersion:
     page: str
     heard: float

@@ -6,13 +6,13 @@ An x coordinate is the number of minutes since the start of the forecast.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Final
 
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.simulated_node import SimulatedNode
 from forecast.wording import local
-from hooks.values import value_class
 from noderotation.output import words
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -33,7 +33,7 @@ _MAX_TICKS: Final = 6
 _MAX_WINDOW_ZOOMS: Final = 14
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Shape:
     """One element drawn on a node's timeline: a bar for a period, or a symbol for a point in time.
 
@@ -45,7 +45,7 @@ class Shape:
     width: float | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Zoom:
     """A time range that the user can zoom in to on the timeline."""
 

@@ -44,10 +44,9 @@ from hooks.rotation.state.workloads import (
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 from hooks.rotation.successor.size_class import size_class
 from hooks.rotation.successor.template_checks import find_template_problem, find_unlisted_device
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Running:
     """A rotation in progress in another lane of the NodePool."""
 

@@ -7,6 +7,7 @@ The only stored state is on the old Node: the label that load balancer controlle
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -29,13 +30,12 @@ from hooks.rotation.policy.schedule import (
     latest_optional_wait,
     max_pre_pull_time,
 )
-from hooks.values import value_class
 
 _SAMPLE: Final = 10
 """How many Nodes of a NodePool are read to find one that is in the load balancers."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Deregistration:
     """What ``surge.deregistrationDelay`` requires of one rotation now. The defaults require nothing."""
 

@@ -8,7 +8,7 @@ run before a rotation starts, and again immediately before the old NodeClaim is 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Final
@@ -47,7 +47,6 @@ from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import deadline
-from hooks.values import value_class
 
 HAZARD_REASONS: Final = tuple(reason for reason in Reason if reason.traits.harm)
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
@@ -59,7 +58,7 @@ IMMINENT_EXPIRY: Final = timedelta(hours=2)
 """How long before a node's expiry ``onLastChance: Auto`` starts the drain that Karpenter is about to."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Hazard:
     """One reason why a drain would be harmful. ``detail`` names the Pod and explains the reason."""
 

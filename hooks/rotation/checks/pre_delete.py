@@ -7,6 +7,7 @@ before the deletion. Put cheap checks before those that list objects.
 from __future__ import annotations
 
 from collections.abc import Container
+from dataclasses import dataclass
 from datetime import datetime
 
 from hooks import names
@@ -39,10 +40,9 @@ from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.placeholder_size import compute_placeholder_size
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.zone_conflicts import zone_conflict
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Objection:
     """A reason why the old NodeClaim must not be deleted yet.
 

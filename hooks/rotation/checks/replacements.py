@@ -7,7 +7,7 @@ moved Pods are Ready, after rotations of every kind.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -24,7 +24,6 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.schedule import is_overdue, max_rotation_time
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
-from hooks.values import value_class
 
 UNSCHEDULED_SAMPLE: Final = 20
 """The number of unscheduled Pods that one list asks for. A batch queue can have thousands."""
@@ -32,7 +31,7 @@ _REPLACEMENT_DELAY: Final = timedelta(minutes=2)
 """How long after a rotation ends a new node still counts as the replacement of the old node."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PendingReplacement:
     """A node or Pod that must start up before the next rotation begins, such as a recreated Pending Pod.
 

@@ -7,6 +7,7 @@ uninstalled.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from hooks import names
@@ -19,7 +20,6 @@ from hooks.rotation.state.annotations import ATTEMPT_KEYS
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import label_value
-from hooks.values import value_class
 
 # The `freeze` annotation belongs to the user and is not listed.
 POOL_KEYS: Final = (
@@ -52,7 +52,7 @@ CLAIM_KEYS: Final = (
 """The annotations that noderotation writes on NodeClaims."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RotationMarker:
     """The old NodeClaim's name and the NodePool's name, as recorded on a Node or Pod used by a rotation.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 from hooks import names
@@ -13,7 +13,6 @@ from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
-from hooks.values import value_class
 
 MAX_COUNTED_PODS: Final = 50
 """The number of replicas above which the controller's status is used instead of a list of its Pods."""
@@ -22,7 +21,7 @@ _VERSION_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, REVISION_HASH_LABEL)
 APP_LABELS: Final = (names.APP_NAME_LABEL, names.APP_INSTANCE_LABEL)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Health:
     """The number of Pods that a workload wants, and the numbers that are and are not Ready."""
 

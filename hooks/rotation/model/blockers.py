@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HeldBy:
     """How the RotationPolicy's status and the commands show a blocker that outlasts a maintenance window."""
 
@@ -25,7 +24,7 @@ class HeldBy:
     of_policy: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class StartBlocker:
     """A reason why noderotation cannot start a rotation now, such as a closed maintenance window."""
 
@@ -65,7 +64,7 @@ def load_key(uid: str) -> str:
     return f"load/{uid}"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeCheckResult:
     """The result of checking whether a NodeClaim's Node can be rotated now.
 

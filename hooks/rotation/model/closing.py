@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime
 
-from hooks.values import value_class
 
-
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClosingCheck:
     """The result of reading a Node and its Pods for ``spec.jobs``."""
 

@@ -6,10 +6,9 @@ decides which checks run in which situation.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final, Literal, TypeAlias
-
-from hooks.values import value_class
 
 Severity: TypeAlias = Literal["fatal", "warning"]
 
@@ -66,7 +65,7 @@ class Code(StrEnum):
     EXCLUSION_OUTLASTS_NODES = "ExclusionOutlastsNodes"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Finding:
     """One problem in the configuration of a RotationPolicy or a NodePool.
 

@@ -7,7 +7,7 @@ the API server, respond to Metacontroller, and emit log lines and Events.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Final, TypeAlias
@@ -19,7 +19,6 @@ from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures
 from hooks.rotation.model.writes import EmitEvent, Write
-from hooks.values import value_class
 
 DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
 """The maximum time between two syncs of a NodePool."""
@@ -67,7 +66,7 @@ LogValue: TypeAlias = str | int | Mapping[str, int]
 Manifest: TypeAlias = Mapping[str, Any]
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class LogLine:
     """A log line that is written only after all API writes of the sync have succeeded."""
 
@@ -93,7 +92,7 @@ class LogLine:
     """Whether the line needs an administrator's attention and is logged at the warning level."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolGauges:
     """The values of a NodePool's Prometheus gauges. A value that does not apply is zero."""
 
@@ -140,7 +139,7 @@ class PoolGauges:
     """The age of the NodePool's oldest NodeClaim."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Decision:
     """What one NodePool sync has decided to do for one rotation, and why.
 
@@ -179,7 +178,7 @@ class Decision:
     lane: int = 1
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Upkeep:
     """Work that a sync does for the whole NodePool beside the steps of its rotations, such as a halt."""
 

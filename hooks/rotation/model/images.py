@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple
-
-from hooks.values import value_class
 
 BATCH_SIZE: Final = 8
 """The most images in one pre-pull Pod. Further images are pulled by the next Pod.
@@ -16,7 +15,7 @@ volume again. By default, the kubelet refuses more than 10 pulls in quick succes
 """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PrePull:
     """A RotationPolicy's ``spec.prePull`` with ``enabled: true``, with defaults applied."""
 
@@ -36,7 +35,7 @@ class Image(NamedTuple):
     """Whether the kubelet already fails to pull the image for this container."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PullStatus:
     """What a pre-pull Pod reports about the images that its container mounts."""
 
@@ -61,7 +60,7 @@ class PullProblem(StrEnum):
     """The cluster does not run Pods with image volumes, so no pull was tried."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PullRecord:
     """The progress of a pre-pull, stored as JSON on the old NodeClaim. The field names are the members."""
 

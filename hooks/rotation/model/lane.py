@@ -7,6 +7,7 @@ lists of what to remove after a rotation or an uninstall are all derived from it
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from enum import StrEnum
 from itertools import islice
 from typing import Annotated, Final, NamedTuple, get_args, get_type_hints
@@ -14,7 +15,6 @@ from typing import Annotated, Final, NamedTuple, get_args, get_type_hints
 from hooks import names
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Move
-from hooks.values import value_class
 
 MAX_LANES: Final = 50
 MAX_WAITING: Final = 25
@@ -42,7 +42,7 @@ class Stored(NamedTuple):
     """The annotation's value that makes a ``bool`` field true."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Lane:
     """The state of one lane: its rotation in progress, if it has one, and what its last rotation left."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Taint
@@ -20,10 +20,9 @@ from hooks.rotation.model.records import (
     Unrecovered,
 )
 from hooks.rotation.model.selectors import Requirement
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Pool:
     """A Karpenter NodePool, including the annotations that noderotation keeps on it."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 from typing import Final
@@ -14,7 +14,6 @@ from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
 from hooks.rotation.model.selectors import Requirement
-from hooks.values import value_class
 
 _ASSUMED_RETRY_COUNT: Final = 4
 
@@ -28,7 +27,7 @@ class ClaimState(StrEnum):
     EXPIRED = "expired"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Taint:
     """A taint on a Node or in a NodePool's template. ``value`` may be empty."""
 
@@ -37,7 +36,7 @@ class Taint:
     value: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Claim:
     """A Karpenter NodeClaim, including the annotations that record the progress of its rotation."""
 
@@ -111,7 +110,7 @@ class Claim:
         return self.deleting_since is not None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Node:
     """A Kubernetes Node, reduced to the fields that rotation needs."""
 

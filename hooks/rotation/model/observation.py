@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks.rotation.model.blockers import NodeCheckResult
@@ -12,10 +12,9 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Observation:
     """The inputs of one NodePool sync: the objects that Metacontroller sent, the settings and the time."""
 

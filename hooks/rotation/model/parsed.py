@@ -5,13 +5,12 @@ A missing annotation becomes None, and an invalid one becomes :class:`Malformed`
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TypeAlias
 
-from hooks.values import value_class
 
-
-@value_class
+@dataclass(frozen=True, slots=True)
 class Malformed:
     """A field or annotation value that is present but cannot be parsed. ``text`` is the original value."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Final
 
@@ -12,14 +12,13 @@ from hooks.rotation.model.images import Image, PullStatus
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.selectors import Requirement, Selector, matches
-from hooks.values import value_class
 
 _BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
 _NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
 """The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Container:
     """A container's resource requests and limits. ``restartable`` is true for a sidecar init container."""
 
@@ -31,7 +30,7 @@ class Container:
     """The resources that the container really has, which differ from the spec during an in-place resize."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Toleration:
     """A toleration from a Pod's spec."""
 
@@ -43,7 +42,7 @@ class Toleration:
     timed: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PodTerm:
     """A Pod affinity term, a Pod anti-affinity term or a topology spread constraint."""
 
@@ -57,7 +56,7 @@ class PodTerm:
     honors_taints: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HostPort:
     """A host port that a Pod uses on its node. An empty ``address`` means all addresses of the node."""
 
@@ -66,7 +65,7 @@ class HostPort:
     address: str = ""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Volume:
     """A Pod's volume that is backed by the PersistentVolumeClaim named ``claim``.
 
@@ -83,7 +82,7 @@ class Volume:
     """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Pod:
     """A Kubernetes Pod, reduced to the fields that rotation needs."""
 
@@ -219,7 +218,7 @@ def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | 
     return min(named, key=len, default=None)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Controller:
     """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
 
@@ -234,7 +233,7 @@ class Controller:
     """Since when a Deployment's ``Available`` condition has been false."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Autoscaler:
     """A HorizontalPodAutoscaler, reduced to its target and its upper limit."""
 
@@ -245,7 +244,7 @@ class Autoscaler:
     max_replicas: int
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Budget:
     """A PodDisruptionBudget (PDB), reduced to the fields that decide whether a Pod can be evicted.
 

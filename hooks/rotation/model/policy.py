@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -11,10 +11,9 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.selectors import Selector
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Window:
     """One weekly maintenance window, from a RotationPolicy's ``maintenanceWindows``."""
 
@@ -27,7 +26,7 @@ class Window:
     end: int
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Exclusion:
     """A period in which no rotation is allowed to start. It includes ``start`` and excludes ``end``."""
 
@@ -45,7 +44,7 @@ class OnLastChance(StrEnum):
     EXPIRE = "Expire"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Safety:
     """A RotationPolicy's ``spec.safety``, with defaults applied."""
 
@@ -59,7 +58,7 @@ class Safety:
     """The selector of the PDBs that an operator opens during a drain, or None if there are none."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Jobs:
     """A RotationPolicy's ``spec.jobs``, with defaults applied."""
 
@@ -80,7 +79,7 @@ def default_jobs(safety: Safety) -> Jobs | None:
     return DEFAULT_JOBS if safety.enforce else None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Policy:
     """A valid RotationPolicy, with defaults applied."""
 
@@ -142,7 +141,7 @@ DEFAULT_POLICY: Final = Policy("", Selector(), ())
 """A policy with the default of every setting, for a NodePool to which no valid policy applies."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class InvalidPolicy:
     """A RotationPolicy that failed validation, with all the problems that were found in it."""
 

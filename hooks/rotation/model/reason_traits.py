@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import KW_ONLY
+from dataclasses import KW_ONLY, dataclass
 from enum import Enum, Flag, auto
 from typing import Literal, NamedTuple
-
-from hooks.values import value_class
 
 
 class Topic(Enum):
@@ -88,7 +86,7 @@ class Harm(Enum):
     """No eviction is known to be refused."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Traits:
     """Everything that depends on one reason. Only optional texts have a default."""
 

@@ -7,10 +7,9 @@ parses it.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
-
-from hooks.values import value_class
 
 
 class Revision(NamedTuple):
@@ -49,7 +48,7 @@ class Workload(NamedTuple):
         return f"{self.kind} {self.namespace}/{self.name}"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Move:
     """The workloads that one rotation moves off a node, and how far they have recovered afterwards."""
 
@@ -104,7 +103,7 @@ class Move:
         return bool(self.workloads)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Failures:
     """The number of consecutive rotations that failed verification, and the details of the last one."""
 
@@ -124,7 +123,7 @@ class Failures:
     """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Broken:
     """A workload that did not recover after a rotation."""
 
@@ -141,7 +140,7 @@ class Broken:
     """Whether the new nodes may be the cause: no rotation has succeeded since, and no failure is counted."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Unrecovered:
     """The workloads that rotations have broken, oldest first."""
 
@@ -151,7 +150,7 @@ class Unrecovered:
 NOTHING_UNRECOVERED: Final = Unrecovered()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Shortage:
     """A workload that already lacked Ready Pods when a rotation began to move it."""
 
@@ -163,7 +162,7 @@ class Shortage:
     """When the rotation has replaced the Pods. A Pod that turns unready later begins a new shortage."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Shortages:
     """The shortages that a NodePool's recent rotations have found, oldest record first."""
 
@@ -173,7 +172,7 @@ class Shortages:
 NO_SHORTAGES: Final = Shortages()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DriftProbe:
     """A rotation that tests whether the NodePool's new nodes are Drifted from their creation."""
 
@@ -187,7 +186,7 @@ class DriftProbe:
     """The name of the new NodeClaim that drifted too. If this is set, drift makes no node due."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HealthUnknown:
     """The hook server's message about a workload that it cannot check, and when it wrote the message."""
 

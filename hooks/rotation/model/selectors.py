@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 
-from hooks.values import value_class
 
-
-@value_class
+@dataclass(frozen=True, slots=True)
 class Requirement:
     """A requirement on a label, as used in node affinity, label selectors and Karpenter's requirements.
 
@@ -21,7 +20,7 @@ class Requirement:
     """Karpenter's ``minValues``: the number of values that a new NodeClaim must be able to choose from."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Selector:
     """A Kubernetes label selector, with its ``matchLabels`` and ``matchExpressions``."""
 

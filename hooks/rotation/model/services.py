@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from hooks.rotation.model.selectors import Selector
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Service:
     """A Kubernetes Service, reduced to its selector and its external traffic policy."""
 

@@ -8,6 +8,7 @@ further writes, unless the write was a :class:`DeleteUnusedClaim`.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, TypeAlias
 
@@ -16,13 +17,12 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.values import value_class
 
 MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClaimGuard:
     """The values that a sync expects a NodeClaim and its NodePool to have, such as the ``state`` annotation.
 
@@ -39,7 +39,7 @@ class ClaimGuard:
     deleting: bool
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PatchClaim:
     """A request to set annotations on a NodeClaim. A value of None removes the annotation."""
 
@@ -62,7 +62,7 @@ class PatchClaim:
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ProtectNode:
     """A request to set ``karpenter.sh/do-not-disrupt`` on a Node during a rotation.
 
@@ -78,7 +78,7 @@ class ProtectNode:
     """The reason why placeholder Pods must not run on the Node, which becomes its ``avoid`` label."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class UnprotectNode:
     """A request to remove the annotations, labels and cordon that the rotation of ``claim`` put on a Node.
 
@@ -89,7 +89,7 @@ class UnprotectNode:
     claim: str
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DeregisterNode:
     """A request to take the old Node of the rotation of ``claim`` out of its load balancers."""
 
@@ -99,7 +99,7 @@ class DeregisterNode:
     """When the wait for the load balancers begins. None puts the Node back instead."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class CloseNode:
     """A request to close a Node to new Pods with a taint. The write is idempotent, and never stops a sync."""
 
@@ -109,14 +109,14 @@ class CloseNode:
     """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ReopenNode:
     """A request to undo :class:`CloseNode`. The write is idempotent, and never stops a sync."""
 
     node: str
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DeleteRotatedClaim:
     """A request to delete the NodeClaim that a rotation replaces, which makes Karpenter drain the node.
 
@@ -141,7 +141,7 @@ class DeleteRotatedClaim:
     soon_ahead: frozenset[str] = frozenset()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DeletePlaceholder:
     """A request to delete a placeholder Pod without waiting for Metacontroller. It never stops a sync.
 
@@ -153,7 +153,7 @@ class DeletePlaceholder:
     uid: str
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DeleteUnusedClaim:
     """A request to delete a replacement NodeClaim that is left over from a failed rotation.
 
@@ -176,7 +176,7 @@ class DeleteUnusedClaim:
     suspect: str | None = None
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class EmitEvent:
     """A request to create a Kubernetes Event and update related metrics, such as the count of rotations."""
 
@@ -211,7 +211,7 @@ Write: TypeAlias = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class RefusedWrite:
     """A patch or delete that admission control or RBAC refused, with the API server's response."""
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -32,7 +32,6 @@ from hooks.rotation.policy.due import is_due_without_drift, mode_for
 from hooks.rotation.policy.schedule import deadline, failure_pause
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import Occurrence, OpenTime, merge_periods
-from hooks.values import value_class
 
 SLOWDOWN: Final = 1.1
 """The margin assumes that every rotation may take this many times as long as expected."""
@@ -42,7 +41,7 @@ AHEAD_EXPLANATION: Final = (
 )
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Ahead:
     """The NodeClaims that are rotated before they are due. All mappings are keyed by NodeClaim name."""
 

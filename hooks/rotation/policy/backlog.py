@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 
@@ -21,7 +21,6 @@ from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
 from hooks.rotation.policy.schedule import deadline, expected_rotation_time, failure_pause
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY, HORIZON, OpenTime
-from hooks.values import replace
 
 
 @dataclass(frozen=True)

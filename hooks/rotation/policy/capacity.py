@@ -12,6 +12,7 @@ from __future__ import annotations
 from bisect import insort
 from collections import deque
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
 from heapq import heappop, heappush, heapreplace
@@ -19,7 +20,6 @@ from typing import NamedTuple
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.policy.windows import OpenTime
-from hooks.values import value_class
 
 
 class Priority(IntEnum):
@@ -30,7 +30,7 @@ class Priority(IntEnum):
     TOO_LATE = 2
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Demand:
     """What the rotation of one NodeClaim needs from the maintenance windows."""
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -16,7 +17,6 @@ from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Windows, occurrences
-from hooks.values import value_class
 
 _MINUTE: Final = timedelta(minutes=1)
 _HOUR_MINUTES: Final = 60
@@ -25,7 +25,7 @@ WEEK_MINUTES: Final = 7 * _DAY_MINUTES
 _A_MONDAY: Final = datetime(2024, 1, 1, tzinfo=UTC)
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Pause:
     """The times at which one disruption budget is active: a weekly cron schedule in UTC, and a duration."""
 

@@ -7,6 +7,7 @@ none applies.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
@@ -14,7 +15,6 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector, matches
-from hooks.values import value_class
 
 
 class GovernanceKind(StrEnum):
@@ -37,7 +37,7 @@ NOT_GOVERNED: Final = {
 """The reason that a sync reports for each way of having no policy."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Governance:
     """The result of looking up the RotationPolicy that applies to a NodePool."""
 

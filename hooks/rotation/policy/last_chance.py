@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
@@ -19,10 +20,9 @@ from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.windows import OpenTime
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Queued:
     """A NodeClaim that waits for its rotation."""
 

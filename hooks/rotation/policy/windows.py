@@ -20,7 +20,6 @@ from typing import Final, TypeAlias
 from hooks.rotation.model.durations import NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.zones import load_zone, to_utc_earliest, to_utc_latest
-from hooks.values import value_class
 
 Windows: TypeAlias = tuple[Window, ...]
 
@@ -47,7 +46,7 @@ _FIRST_DAY: Final = date.min.toordinal() + 2
 _LAST_DAY: Final = date.max.toordinal() - 2
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Occurrence:
     """A period of time ``[start, end)``, usually one in which a maintenance window is open."""
 

@@ -5,6 +5,7 @@ The condition is present, with the status True, only while one of the policy's N
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -17,7 +18,6 @@ from hooks.rotation.reports.ready_condition import (
     SelectedPools,
 )
 from hooks.rotation.state.halt import describe_halt, halt_of
-from hooks.values import value_class
 
 HALTED: Final = "Halted"
 """The ``type`` of the condition."""
@@ -25,7 +25,7 @@ _MAX_DESCRIBED_POOLS: Final = 3
 """The number of halted NodePools that the message describes in full. Further NodePools are only named."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class HaltedCondition:
     """The Halted condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 

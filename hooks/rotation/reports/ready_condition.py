@@ -8,7 +8,7 @@ computes the rest of the status.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Final
@@ -26,7 +26,6 @@ from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.held_by import pool_held_by
-from hooks.values import value_class
 
 CONDITION_TRUE: Final = "True"
 CONDITION_FALSE: Final = "False"
@@ -44,7 +43,7 @@ class ReadyReason(StrEnum):
     CONFLICT = "Conflict"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PreviousCondition:
     """A condition that the RotationPolicy's status had before this sync.
 
@@ -55,7 +54,7 @@ class PreviousCondition:
     since: datetime
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ReadyCondition:
     """The Ready condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 
@@ -69,7 +68,7 @@ class ReadyCondition:
         return CONDITION_TRUE if self.reason is ReadyReason.ACCEPTED else CONDITION_FALSE
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class SelectedPools:
     """The NodePools that a RotationPolicy selects, grouped by whether the policy applies to them."""
 

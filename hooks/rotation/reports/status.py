@@ -6,7 +6,7 @@ NodeClaim on each change. No rotation decision depends on the status.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -30,7 +30,6 @@ from hooks.rotation.reports.ready_condition import (
 )
 from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.state.halt import halt_of
-from hooks.values import value_class
 
 MAX_POOLS_IN_STATUS: Final = 50
 """The maximum number of NodePools listed in the status. The counts in the status include all NodePools."""
@@ -56,7 +55,7 @@ class Phase(StrEnum):
     DRAINING = "Draining"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PoolStatus:
     """The entry for one NodePool in a RotationPolicy's status. Unknown values are None."""
 
@@ -81,7 +80,7 @@ class PoolStatus:
     drift_loop: bool = False
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PolicyStatus:
     """The status of a RotationPolicy, and the delay after which it should be computed again."""
 

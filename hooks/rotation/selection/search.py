@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final, TypeAlias
 
@@ -30,7 +30,6 @@ from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
 from hooks.rotation.state.workloads import awaited_annotation_for, find_overlapping_reservation
-from hooks.values import value_class
 
 Ignore: TypeAlias = Callable[[Claim], bool]
 """A function that returns True for the NodeClaims that a search must not consider."""
@@ -43,7 +42,7 @@ _MAX_TRIED: Final = 6
 _MAX_TRIED_PER_TYPE: Final = 2
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Selection:
     """The result of the search for the next NodeClaim to rotate.
 

@@ -8,7 +8,7 @@ annotation. Later, noderotation undoes only the recorded actions. An administrat
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
@@ -16,7 +16,6 @@ from hooks import names
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.successor.placeholder import label_value
-from hooks.values import value_class
 
 PROTECTIONS: Final = (
     (names.EXCLUDE_FROM_LOAD_BALANCERS, names.DEREGISTERED_AT),
@@ -26,7 +25,7 @@ PROTECTIONS: Final = (
 """The annotations and labels of each protection that can be removed from a Node without the others."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeChange:
     """The changes to apply to one Node. An annotation or label whose value is None is removed.
 

@@ -11,6 +11,7 @@ If nodes of two NodePools share a workload, the node that expires first is rotat
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from hashlib import sha256
 from typing import Final
@@ -28,14 +29,13 @@ from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.records import blocks_lane
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
-from hooks.values import value_class
 
 _HASH_LENGTH: Final = 8
 """The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
 _REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class WorkloadReservation:
     """The workloads that one rotation is disrupting, which other rotations must leave alone for now."""
 

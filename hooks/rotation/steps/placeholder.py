@@ -10,7 +10,7 @@ Pod if the response omits it.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -39,13 +39,12 @@ from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext
 from hooks.rotation.successor.placeholder_size import ClampOutcome
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import pending_pod_risks
-from hooks.values import value_class
 
 _USUAL_CREATION_TIME: Final = timedelta(seconds=3)
 """How long the placeholder Pod may be missing before noderotation looks for a rejection."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class DesiredPlaceholder:
     """The placeholder Pod to list in the hook response, if any, with the reason, logs and Events."""
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -34,7 +34,6 @@ from hooks.rotation.successor.images import images_to_pull
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod, images_in, pre_pull_name_for
 from hooks.rotation.successor.taints import placeholder_tolerations
-from hooks.values import value_class
 
 _PULLED: Final = frozenset(
     {"Running", "CreateContainerError", "RunContainerError", "CrashLoopBackOff"}
@@ -57,7 +56,7 @@ _OLD_KUBELET: Final = re.compile(r"v1\.([12]\d|3[0-4])\.")
 """The versions before 1.35, which have no image volumes by default."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PullProgress:
     """What one sync does for the pre-pull."""
 

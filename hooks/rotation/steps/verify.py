@@ -8,7 +8,7 @@ Each sync reviews the verifications of all lanes together, because they share on
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -61,13 +61,12 @@ from hooks.rotation.state.records import (
 )
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.steps.waiting import may_wait_from
-from hooks.values import value_class
 
 _NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
 """The settings by which a verification ends if no valid RotationPolicy applies any more."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Setback:
     """A rotation after which workloads have not recovered, or whose successor has turned NotReady."""
 
@@ -81,7 +80,7 @@ class Setback:
     """Whether a Pod fails on a new node, proven or not, or has no node at all."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Review:
     """What one sync found out about the NodePool's finished rotations."""
 

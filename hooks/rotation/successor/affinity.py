@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final, TypeAlias
 
@@ -24,7 +25,6 @@ from hooks.rotation.successor.requirements import (
     requirements_matching_node,
     unmatchable_keys,
 )
-from hooks.values import value_class
 
 Manifest: TypeAlias = dict[str, Any]
 """A Kubernetes manifest, or part of one, as plain JSON data with its keys in a fixed order."""
@@ -143,7 +143,7 @@ _PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
 """The architecture and OS labels. A Pod's images depend on them even if its spec does not say so."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeAffinityRules:
     """The node labels that the placeholder Pod requires or prefers for the new node."""
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
 
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.successor.pod_requests import reschedulable_pods
-from hooks.values import value_class
 
 MAX_IMAGES: Final = 1024
 """The most images that are pulled for one node, which limits the size of the ``pre-pull`` annotation."""
@@ -29,7 +29,7 @@ _REFERENCE: Final = re.compile(
 """An image reference that the kubelet accepts: a repository, an optional tag and an optional digest."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class WantedImage:
     """An image to pull, with one of the Pods that need it."""
 
@@ -38,7 +38,7 @@ class WantedImage:
     pod: Pod
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ImageList:
     """The images of the Pods that will move."""
 

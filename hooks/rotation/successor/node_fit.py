@@ -11,6 +11,7 @@ about those Pods.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 from itertools import product
@@ -29,7 +30,6 @@ from hooks.rotation.successor.pod_requests import (
     total_requests,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
-from hooks.values import value_class
 
 
 class AvoidReason(StrEnum):
@@ -60,7 +60,7 @@ class AvoidReason(StrEnum):
     """The anti-affinity of a Pod on another node keeps a Pod out of the Node's zone."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class FitFailure:
     """A record of one Pod that does not fit on the proposed replacement node, and the reason.
 
@@ -72,7 +72,7 @@ class FitFailure:
     why: str
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Host:
     """A Node that might take over the old node's Pods, together with the Pods that already run on it."""
 

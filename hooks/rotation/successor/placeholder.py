@@ -9,7 +9,7 @@ This module produces the name and the manifest of the placeholder Pod.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from hashlib import sha256
 from math import floor
@@ -44,7 +44,6 @@ from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.pod_requests import PodCounts, max_resources, reschedulable_pods
 from hooks.rotation.successor.requirements import labels_satisfy, require_same_instance_type
 from hooks.rotation.successor.taints import placeholder_tolerations
-from hooks.values import value_class
 
 _MAX_NAME_LENGTH: Final = 253
 _MAX_LABEL_LENGTH: Final = 63
@@ -66,7 +65,7 @@ _LOWEST_LIMITS: Final = {
 _NONE: Final[Mapping[str, str]] = MappingProxyType({})
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Placeholder:
     """The manifest of a placeholder Pod, and what logs and Events report about that Pod."""
 
@@ -82,7 +81,7 @@ class Placeholder:
     relaxed_keys: tuple[str, ...] = ()
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PlaceholderContext:
     """The cluster state needed to build a placeholder Pod: the nodes to avoid, and the DaemonSets."""
 

@@ -9,7 +9,7 @@ sum would exceed that estimate and fit on no new node of the same type.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from fractions import Fraction
 from functools import reduce
@@ -33,10 +33,9 @@ from hooks.rotation.successor.pod_requests import (
     sum_resources,
     total_requests,
 )
-from hooks.values import value_class
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PlaceholderSize:
     """The resource requests of the placeholder Pod, which reserves capacity for the old node's Pods."""
 
@@ -163,7 +162,7 @@ class ClampOutcome(StrEnum):
     """
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClampedResource:
     """A resource, such as CPU, for which the old node's Pods request more than a new node would offer."""
 
@@ -198,7 +197,7 @@ class ClampedResource:
         return self.band is None or self.shortfall > self.band
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class ClampResult:
     """The result of reducing the placeholder Pod's requests to fit on a new node.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final, TypeAlias
 
 from hooks import names
@@ -20,7 +20,6 @@ from hooks.rotation.successor.requirements import (
     requires_label,
 )
 from hooks.rotation.successor.taints import first_untolerated_taint
-from hooks.values import value_class
 
 Term: TypeAlias = tuple[Requirement, ...]
 LabelRequirements: TypeAlias = Mapping[str, Term]
@@ -58,7 +57,7 @@ Karpenter does not know these labels when it provisions a node.
 _MAX_ITEMS_IN_MESSAGE: Final = 5
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class NodeConstraint:
     """One constraint that a Pod places on its node's labels.
 

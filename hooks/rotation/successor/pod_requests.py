@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from enum import StrEnum
 from fractions import Fraction
 from typing import Final
 
 from hooks.rotation.model.pods import Container, Pod, is_node_pinned
 from hooks.rotation.model.quantity import Quantity, Resources
-from hooks.values import value_class
 
 FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"
@@ -32,7 +32,7 @@ class PodSkipReason(StrEnum):
     NODE_PINNED = "nodePinned"
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class PodCounts:
     """The number of Pods on the old node that need capacity on the new node, and the number that need none.
 

@@ -9,14 +9,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import reduce
 from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.selectors import Requirement
-from hooks.values import value_class
 
 _MAX_INT64: Final = 2**63 - 1
 _INTEGER: Final = re.compile(r"[+-]?[0-9]{1,63}")
@@ -34,7 +33,7 @@ _PROVIDER_DOMAIN_PARTS: Final = (
 """Substrings of the label domains in which Karpenter's cloud providers describe a node's instance type."""
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class _AllowedValues:
     """The set of values that a node label is allowed to have."""
 

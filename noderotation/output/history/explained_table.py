@@ -5,18 +5,18 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
 from forecast.wording import counted
-from hooks.values import value_class
 from noderotation.output.layout import SCREEN_HEIGHT, Screen
 
 _INDENT: Final = "  "
 _NAME_OR_NUMBER: Final = re.compile(r"\S*[-/\d]\S*")
 
 
-@value_class
+@dataclass(frozen=True, slots=True)
 class Entry:
     """A table row that needs an explanation, such as a failed attempt."""
 
