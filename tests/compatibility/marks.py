@@ -29,8 +29,11 @@ ON_POOLS: Final = (
     "verifying",
     "last-chance",
     "for-drift",
+    "waiting",
+    "refused",
 )
-ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned", "closed-at")
+ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned", "closed-at", "deregistered-at")
+EXCLUDED: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
 IN_FLIGHT: Final = frozenset({"pending", "draining"})
 
 
@@ -61,6 +64,8 @@ def _left(objects: Mapping[str, Mapping[str, Json]]) -> Iterator[str]:
     for name, node in objects[NODE].items():
         labels, taints = node["metadata"].get("labels", {}), node["spec"].get("taints", ())
         yield from (f"{name}: label {m}" for m in ("surge-for", "closed") if PREFIX + m in labels)
+        if labels.get(EXCLUDED) == "noderotation":
+            yield f"{name}: label {EXCLUDED}"
         yield from (f"{name}: taint {t['key']}" for t in taints if t["key"].startswith(PREFIX))
     yield from (name for name in objects[POD] if name.startswith((PLACEHOLDER, PRE_PULL)))
     for name, claim in objects[CLAIM].items():

@@ -12,12 +12,15 @@ import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Final
 
 from structlog.testing import capture_logs
 
+from hooks import names
 from tests.compatibility import stored
 from tests.compatibility.clusters import Cluster, read, text_of
 from tests.compatibility.drains import Drain
+from tests.compatibility.evictions import denials, evictions
 from tests.compatibility.histories import answers, continued, endings, histories
 from tests.compatibility.overlays import documented
 from tests.compatibility.policies import meaning
@@ -30,6 +33,9 @@ from tests.compatibility.surface.telling import TOLD, telling
 from tests.protocol.policies import good
 from tests.simulator.demo import runs as demo
 
+NOT_STORED: Final = frozenset({names.WORKLOAD_LABEL, names.DRAIN_ROLLOUT_TIMEOUT})
+"""The keys that only users write, and that no journey needs."""
+
 
 def main(version: str) -> None:
     """Write the folder of a version, which must not be there yet."""
@@ -40,6 +46,8 @@ def main(version: str) -> None:
         deployments = _clusters(folder / "deployments.json", stored.deployments())
         guarded = _clusters(folder / "safeguards.json", safeguards())
         history = _clusters(folder / "histories.json", histories())
+        waits = _clusters(folder / "evictions.json", evictions())
+        denied = {title: denials(one) for title, one in waits.items()}
         records = {
             "endings": {title: endings(continued(one)) for title, one in history.items()},
             # In the last but one, the inventory still lists a node that already has its record.
@@ -56,6 +64,7 @@ def main(version: str) -> None:
         }
     _write(folder / "courses.json", courses)
     _write(folder / "records.json", records)
+    _write(folder / "denials.json", denied)
     _write(folder / "policies.json", policies)
     clusters = {"rotations": rotations, "safeguards": guarded, "deployments": deployments}
     told = {kind: telling(clusters[kind], tell) for kind, tell in TOLD.items()}
@@ -66,6 +75,21 @@ def main(version: str) -> None:
         _write(folder / "demo.json", shape(demo.run(Path(place), "--output", "json").said))
     for part, collect in PARTS.items():
         _write(folder / f"{part}.json", collect(idle(rotations)))
+    if missing := unrecorded_keys(folder):
+        sys.exit(
+            f"No recorded cluster has {', '.join(missing)}. Add a journey that stores each of these to "
+            f"tests/compatibility/safeguard_journeys.py, delete {folder}, and record again."
+        )
+
+
+def unrecorded_keys(folder: Path) -> list[str]:
+    """Return the annotations and labels in ``hooks/names.py`` that no cluster in the folder has."""
+    files = ("rotations", "safeguards", "deployments", "evictions", "histories")
+    text = "".join((folder / f"{name}.json").read_text(encoding="utf-8") for name in files)
+    constants = {value for value in vars(names).values() if isinstance(value, str)}
+    keys = {value for value in constants if value.startswith((names.PREFIX, names.DRAIN_PREFIX))}
+    keys -= {names.REPORTING_CONTROLLER, *NOT_STORED}
+    return sorted(key for key in keys if f'"{key}' not in text)
 
 
 def by_course(

@@ -1,11 +1,11 @@
-"""What a release stores for a verification, a halt, a closed node and a pre-pull, and how that continues."""
+"""What a release stores beside the state of a plain rotation, such as a halt, and how that continues."""
 
 from __future__ import annotations
 
 import copy
 import json
+import re
 from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from typing_extensions import override
@@ -13,35 +13,18 @@ from typing_extensions import override
 from tests.compatibility.clusters import Cluster, Json, Objects
 from tests.compatibility.marks import PREFIX
 from tests.compatibility.rotations import POLICIES, TURNS, Continuation
+from tests.compatibility.safeguard_journeys import JOURNEYS
 from tests.support import pulls
-from tests.support import safety_journeys as safety
-from tests.support.happenings import DECIDED, always, announced, delete_policy, on
-from tests.support.job_worlds import busy
 from tests.support.live import POD
-from tests.support.mishaps import Journey, Run
-from tests.support.world import YOUNG
+from tests.support.mishaps import Run
 
-_STRICT_PULL: Final = partial(pulls.world, failurePolicy="Fail")
-JOURNEYS: Final = (
-    Journey("verification", safety.two_nodes),
-    Journey("canary", safety.new_image),
-    Journey(
-        "halt",
-        lambda: safety.unproven(safety.two_nodes()),
-        (*safety.BREAK_PODS, *on(safety.HALT_IS_REPORTED, delete_policy)),
-    ),
-    Journey("last chance", safety.protected_queue, on(DECIDED, delete_policy)),
-    Journey("drift", partial(safety.drifted, YOUNG), on(DECIDED, delete_policy)),
-    Journey("closed node", busy, on(announced("NodeClosed"), delete_policy)),
-    Journey("pre-pull", _STRICT_PULL),
-    Journey("failed pre-pull", pulls.world, on(always, pulls.kubelet_reports(pulls.not_found()))),
-)
-"""Nothing is recorded after a journey has lost its policy."""
 KEYS: Final = frozenset(
     PREFIX + key
     for key in (
         *("moving", "verifying", "last-verified", "verification-failed", "unrecovered", "waiting"),
         *("last-chance", "for-drift", "drift-probe", "closed-at", "pre-pull"),
+        *("shortages", "awaited", "ahead-until", "health-unknown", "registered-since"),
+        *("deregistered-at", "larger-node", "waited-attempt", "refused", "due", "renewed-before"),
     )
 )
 """The annotations whose states are recorded. The state of a plain rotation is in ``rotations.json``."""
@@ -68,7 +51,7 @@ def _progress(objects: Objects) -> Iterator[str]:
     for things in objects.values():
         for thing in things.values():
             for key, value in thing["metadata"].get("annotations", {}).items():
-                if key in KEYS:
+                if re.sub(r"^lane-\d+\.", "", key) in KEYS:
                     yield f"{key} {sorted(json.loads(value)) if value.startswith('{') else ''}"
     if pulls.PULLER in objects[POD]:
         yield objects[POD][pulls.PULLER]["status"]["phase"]
@@ -80,7 +63,7 @@ class Guarded(Continuation):
     turns = TURNS | {
         *("VerificationFailed", "RotationHalted", "RotationResumed", "RotationPostponed"),
         *("LastChance", "DriftLoop", "NodeReopened", "PrePullCompleted", "PrePullFailed"),
-        *("WorkloadNotRecovered", "RotationWaiting"),
+        *("WorkloadNotRecovered", "RotationWaiting", "MalformedState", "RenewalCompleted"),
     }
     jobs_finish = True
 

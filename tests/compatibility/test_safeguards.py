@@ -1,4 +1,4 @@
-"""A halt, a verification, a closed node and a pre-pull that a release stored keep their effect.
+"""The safeguards that a release stored, such as a halt, a closed node or a pre-pull, keep their effect.
 
 ``test_courses.py`` continues the same clusters when everything goes well. Here the Pods stay unready, the
 Job keeps running or the pull does not end, so code that ignored the stored state would continue too early.
@@ -6,6 +6,7 @@ Job keeps running or the pull does not end, so code that ignored the stored stat
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -15,9 +16,11 @@ from structlog.testing import capture_logs
 
 from tests.cluster.kubeconfigs import kubeconfig
 from tests.compatibility.clusters import Cluster, Json, read
-from tests.compatibility.marks import PREFIX, left, note
+from tests.compatibility.marks import EXCLUDED, PREFIX, left, note
 from tests.compatibility.program import says
 from tests.compatibility.releases import files
+from tests.compatibility.rotations import POLICIES
+from tests.compatibility.safeguard_journeys import SHORT_SINCE
 from tests.compatibility.safeguards import Guarded
 from tests.forecast.served import serving
 from tests.support import pulls
@@ -36,10 +39,17 @@ def _record(stored: Cluster, kind: str, name: str, key: str) -> Json:
     return found
 
 
-def each(journeys: str, chosen: Callable[[Cluster], object]) -> pytest.MarkDecorator:
-    """Run the test for the chosen clusters of the journeys "a|b". Each release must have stored one."""
+def each(
+    journeys: str, chosen: Callable[[Cluster], object] = bool, since: tuple[int, ...] = ()
+) -> pytest.MarkDecorator:
+    """Run the test for the chosen clusters of the journeys "a|b".
+
+    Each release from the version ``since`` on must have stored one.
+    """
     cases: list[object] = []
     for path in files("safeguards.json"):
+        if tuple(map(int, path.parent.name.split("."))) < since:
+            continue
         found = [
             pytest.param(stored, id=f"{path.parent.name}: {title}")
             for title, stored in read(path).items()
@@ -157,7 +167,7 @@ def test_a_canary_keeps_the_second_lane_idle_until_it_has_soaked(stored: Cluster
     assert _sync(course, 4, seconds_apart=10) == ["RotationStarted"]
 
 
-@each("closed node", lambda _stored: True)
+@each("closed node")
 def test_a_closed_node_waits_for_its_job_and_is_reopened_by_a_freeze(stored: Cluster) -> None:
     course = Guarded(stored)
     course.jobs_finish = False
@@ -183,3 +193,138 @@ def test_a_pre_pull_keeps_its_pod_and_delays_the_drain_until_it_ends(stored: Clu
 
     course.around.pull_state = pulls.RUNNING
     assert course.to_rest() == "PrePullCompleted, RotationCompleted, over"
+
+
+def _without(stored: Cluster, key: str) -> Cluster:
+    """Return the cluster without an annotation of its NodePool, to show what that annotation causes."""
+    objects = copy.deepcopy(stored.objects)
+    del objects[POOL]["api"]["metadata"]["annotations"][PREFIX + key]
+    return Cluster(stored.now, objects)
+
+
+def _before_the_start(stored: Cluster) -> Cluster:
+    """Return the cluster without the rotation that has just started on its NodePool."""
+    return _without(_without(stored, "active-rotation"), "active-rotation-uid")
+
+
+def _anchor_after_one_sync(stored: Cluster) -> str | None:
+    course = Guarded(stored)
+    course.turn()
+    return note(course.cluster.pool, "active-rotation")
+
+
+def _uses_only_the_first_lane(stored: Cluster) -> bool:
+    has_next_node = "other" in stored.objects[CLAIM]
+    return has_next_node and not note(stored.objects[POOL]["api"], "active-rotation", "lane-2.")
+
+
+def _drain_waits(stored: Cluster) -> bool:
+    is_waiting = note(stored.objects[POOL]["api"], "waiting") is not None
+    return is_waiting and _uses_only_the_first_lane(stored)
+
+
+@each("waiting drain", _drain_waits, since=(0, 4))
+def test_a_waiting_drain_lets_the_next_node_start_and_keeps_its_workloads(stored: Cluster) -> None:
+    course = Guarded(stored)
+    course.around.blocked = frozenset({"db"})
+    course.turn()
+    assert note(course.cluster.pool, "active-rotation", "lane-2.") == "other"
+    assert note(course.cluster.pool, "waiting") == note(stored.objects[POOL]["api"], "waiting")
+
+
+@each(
+    "slow workload",
+    lambda stored: _verifying(stored).get("waiting") and _uses_only_the_first_lane(stored),
+    since=(0, 4),
+)
+def test_a_waiting_verification_lets_the_next_node_start(stored: Cluster) -> None:
+    course = _with_failing_pods(stored)
+    course.turn()
+    assert note(course.cluster.pool, "active-rotation", "lane-2.") == "other"
+
+
+def _has_one_broken_workload(stored: Cluster) -> bool:
+    return len(_record(stored, POOL, "api", "unrecovered").get("broken", ())) == 1
+
+
+@each("broken workloads", _has_one_broken_workload, since=(0, 4))
+@pytest.mark.slow_except(one_in=4)
+def test_a_broken_workload_is_evidence_for_a_halt(stored: Cluster) -> None:
+    def halts(cluster: Cluster) -> bool:
+        return "RotationHalted" in _sync(_with_failing_pods(cluster), 20, seconds_apart=15)
+
+    assert halts(stored)
+    assert not halts(_without(stored, "unrecovered"))
+
+
+@each("old shortage", since=(0, 4))
+def test_a_shortage_keeps_its_age_when_a_rotation_has_replaced_a_pod(stored: Cluster) -> None:
+    objects = _before_the_start(stored).objects
+    (ready,) = objects[POD]["default/web-of-other"]["status"]["conditions"]
+    ready["lastTransitionTime"] = stored.now
+    course = Guarded(Cluster(later(stored.now, 60), objects))
+    course.turn()
+    (released,) = _record(stored, POOL, "api", "shortages")["workloads"]
+    (shortage,) = json.loads(course.cluster.notes()[PREFIX + "shortages"])["workloads"]
+    assert shortage["since"] == released["since"] == SHORT_SINCE
+    assert shortage["until"] > released["until"]
+
+
+@each("awaited", since=(0, 4))
+def test_a_node_that_another_pool_awaits_goes_before_one_that_expires_later(
+    stored: Cluster,
+) -> None:
+    def starts_beside(cluster: Cluster) -> bool:
+        objects = copy.deepcopy(_without(stored, "awaited").objects)
+        waiting = copy.deepcopy(cluster.objects[POOL]["api"])
+        waiting["metadata"] |= {"name": "batch", "uid": "batch"}
+        objects[POOL]["batch"] = waiting
+        metadata = objects[CLAIM]["old"]["metadata"]
+        metadata["creationTimestamp"] = later(metadata["creationTimestamp"], 60)
+        return "RotationStarted" in _sync(Guarded(Cluster(stored.now, objects)), 4)
+
+    assert not starts_beside(stored)
+    assert starts_beside(_without(stored, "awaited"))
+
+
+@each("ahead", since=(0, 4))
+def test_nodes_that_were_at_risk_keep_their_margin(stored: Cluster) -> None:
+    objects = _before_the_start(stored).objects
+    # In the next window, six nodes are left. They would just fit into their windows without a margin.
+    for name in ("n0", "n1", "n2"):
+        del objects[CLAIM][name]
+    next_day = Cluster(later(stored.now, 24 * 3600), objects)
+    assert _anchor_after_one_sync(next_day) == "n3"
+    assert _anchor_after_one_sync(_without(next_day, "ahead-until")) is None
+
+
+@each("unknown health", since=(0, 4))
+def test_status_shows_what_the_hook_server_could_not_check(stored: Cluster) -> None:
+    kinds = (POOL, POLICIES, CLAIM, NODE, POD)
+    things = [thing for kind in kinds for thing in stored.objects[kind].values()]
+    given = "\n---\n".join(map(json.dumps, things))
+    shown = says("status", "-f", "-", "--at", stored.now, given=given)
+    assert _record(stored, POOL, "api", "health-unknown")["message"] in json.dumps(
+        shown, ensure_ascii=False
+    )
+
+
+@each("registration", since=(0, 4))
+def test_a_pool_whose_nodes_register_again_starts_at_once(stored: Cluster) -> None:
+    assert _anchor_after_one_sync(stored) == "old"
+    assert _anchor_after_one_sync(_without(stored, "registered-since")) is None
+
+
+@each("deregistration", since=(0, 4))
+def test_the_wait_for_the_load_balancers_continues(stored: Cluster) -> None:
+    began = note(stored.objects[NODE]["node-old"], "deregistered-at")
+    assert began is not None
+    # The deregistrationDelay lasts 30 seconds.
+    course = Guarded(Cluster(later(began, 25), stored.objects))
+    _sync(course, 3)
+    assert not pulls.is_deleted(course.cluster)
+    assert EXCLUDED in course.cluster.objects[NODE]["node-old"]["metadata"]["labels"]
+
+    course.cluster.now = later(began, 31)
+    _sync(course, 3)
+    assert pulls.is_deleted(course.cluster)

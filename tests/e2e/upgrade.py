@@ -7,6 +7,7 @@ The previous release comes from git. Its CRDs and permissions need a control pla
 from __future__ import annotations
 
 import subprocess
+import sys
 from collections.abc import Iterator
 from typing import Final
 
@@ -14,7 +15,6 @@ import pytest
 
 from simulator.verdict.lifecycle import all_replaced
 from simulator.verdict.queries import anchors
-from tests.e2e.audit import calls
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.installation import CHECKOUT, Installation
@@ -23,20 +23,23 @@ from tests.scenarios.apps import RACES, begin_apps
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.faults import PROBED_POD, set_image
 from tests.scenarios.manifests import Shape
+from tests.scenarios.policies import SAFETY
 
-PREVIOUS_RELEASE: Final = "9c008479"
-SAFETY: Final = {"canarySoak": "0s"}
-"""The usual settings of the scenarios have a field that the previous release does not know."""
+PREVIOUS_RELEASE: Final = "bb92bfcb"
+"""The commit of release 0.4.0."""
 
 
 @pytest.fixture(scope="session")
 def installation(
     plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Installation]:
-    """Install the previous release."""
+    """Install the previous release, with the versions of the Python packages that it was released with."""
     folder = tmp_path_factory.mktemp("release")
     archive = subprocess.check_output(["git", "archive", PREVIOUS_RELEASE], cwd=CHECKOUT)
     subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--target", "."]
+    requirements = ["--no-deps", "--require-hashes", "-r", "requirements/runtime.txt"]
+    subprocess.run([*pip, *requirements], cwd=folder, check=True)
     installed = Installation(plane)
     installed.release = folder
     installed.install()
@@ -54,8 +57,9 @@ def test_rotations_continue_and_a_halt_stays(
         ]
         with stages[0].probing():
             halted, draining, surging = _halt(stages[0]), _drain(stages[1]), _surge(stages[2])
-            assert "rotationpolicies" not in {call.resource for call in calls(plane.audit_log)}, (
-                "the previous release, which lists no policies at its start, has run so far"
+            inventory = plane.api.get("NodeInventory", halted.pool)["metadata"]
+            assert any("noderotation.io/change-" in key for key in inventory["annotations"]), (
+                "the previous release, which annotates an inventory with its changes, has run so far"
             )
             server.kill()
             assert [len(anchors(one.world.pool())) for one in (draining, surging)] == [1, 2]
@@ -98,7 +102,7 @@ def _halt(stage: RealStage) -> RotationDriver:
 def _drain(stage: RealStage) -> RotationDriver:
     """Return a NodePool whose first drain waits for a PodDisruptionBudget."""
     driver = begin(stage)
-    driver.govern(safety=SAFETY)
+    driver.govern()
     with stage.intercept(driver.deletion(before=lambda _: driver.world.block_drains())):
         driver.ask()
         driver.deleted()
@@ -110,7 +114,7 @@ def _surge(stage: RealStage) -> RotationDriver:
     """Return a NodePool in which two lanes wait for their new nodes, and a third node waits for a lane."""
     driver = begin_apps(stage, (1, 1, 1))
     driver.world.register_after("15s")
-    driver.govern({"parallelism": 2}, safety=SAFETY)
+    driver.govern({"parallelism": 2})
     driver.ask()
     stage.wait_until("two nodes are launched", lambda: len(driver.world.claims()) == 5)
     driver.freeze()
