@@ -12,15 +12,15 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Any, Final, Literal, NotRequired
+from typing import Annotated, Any, Final, Literal, NotRequired
 
-from pydantic import TypeAdapter
+from pydantic import Field, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks.drain.model import Review
 from hooks.protocol.common_fields import Name
 from hooks.protocol.errors import ShapeError
-from hooks.protocol.validation import from_bytes
+from hooks.protocol.validation import from_bytes, from_object
 
 V1: Final = "admission.k8s.io/v1"
 V1BETA1: Final = "admission.k8s.io/v1beta1"
@@ -100,6 +100,19 @@ class ReviewShape(TypedDict):
 
     apiVersion: NotRequired[Any]
     request: RequestShape
+
+
+class AnswerableRequest(TypedDict):
+    """The only field of an AdmissionReview's ``request`` that the webhook needs in order to respond."""
+
+    uid: Annotated[Name, Field(max_length=MAX_UID_LENGTH)]
+
+
+class AnswerableShape(TypedDict):
+    """The schema of an AdmissionReview to which the webhook can respond, even if the rest is invalid."""
+
+    apiVersion: NotRequired[Any]
+    request: AnswerableRequest
 
 
 _REVIEW: Final = TypeAdapter(ReviewShape)
@@ -192,14 +205,12 @@ def _parse_invalid_review(body: bytes, error: ShapeError) -> AdmissionRequest:
     if ``request.uid`` is missing or invalid too.
     """
     try:
-        parsed = json.loads(body)
-    except (ValueError, RecursionError):
+        # Python's parser accepts some documents that pydantic's refuses, such as deeply nested ones.
+        shape = from_object(AnswerableShape, json.loads(body))
+    except (ValueError, RecursionError, ShapeError):
         raise error from None
-    request = parsed.get("request") if isinstance(parsed, dict) else None
-    uid = request.get("uid") if isinstance(request, dict) else None
-    if not isinstance(uid, str) or not 0 < len(uid) <= MAX_UID_LENGTH:
-        raise error
-    return AdmissionRequest(uid, _response_version(parsed.get("apiVersion")), error)
+    version = _response_version(shape.get("apiVersion"))
+    return AdmissionRequest(shape["request"]["uid"], version, error)
 
 
 def _response_version(requested: object) -> str:

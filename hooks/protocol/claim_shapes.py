@@ -1,67 +1,92 @@
 """The schema of the NodeClaim fields that every sync reads.
 
-A sync request can contain a thousand NodeClaims, and most of their bytes are never read. msgspec skips those
-bytes, whereas pydantic first builds a tree of the whole document. The other schemas use pydantic, which
-reports errors in more detail.
-
-``gc=False`` hides the objects from the garbage collector, which is safe because JSON has no cycles.
+Validation skips all other fields, and renames each label and annotation to the Python field name declared
+here. :mod:`hooks.protocol.karpenter` converts a validated NodeClaim to a dataclass.
 """
 
-from typing import Annotated
+from typing import Annotated, Final, NotRequired
 
-from msgspec import Meta, Struct, field
+from pydantic import AliasChoices, Field
+from typing_extensions import TypedDict
 
 from hooks import names
+from hooks.protocol.common_fields import ConditionShape, Name
+
+_NODECLASS_HASH_KEYS: Final = AliasChoices(
+    "karpenter.k8s.aws/ec2nodeclass-hash",
+    "eks.amazonaws.com/nodeclass-hash",
+    "karpenter.azure.com/aksnodeclass-hash",
+    "karpenter.k8s.gcp/gcenodeclass-hash",
+    "karpenter.kwok.sh/kwoknodeclass-hash",
+)
+"""The annotations in which Karpenter's providers record the hash of a NodeClaim's node class."""
 
 
-class ClaimLabels(Struct, gc=False):
+class ClaimLabels(TypedDict, total=False):
     """The labels of a NodeClaim that give its NodePool, its hostname and the kind of its machine."""
 
-    pool: str = field(default="", name=names.NODEPOOL_LABEL)
-    instance_type: str = field(default="", name=names.INSTANCE_TYPE_LABEL)
-    hostname: str = field(default="", name=names.HOSTNAME_LABEL)
-    zone: str = field(default="", name=names.ZONE_LABEL)
-    capacity_type: str = field(default="", name=names.CAPACITY_TYPE_LABEL)
+    pool: Annotated[str, Field(alias=names.NODEPOOL_LABEL)]
+    instance_type: Annotated[str, Field(alias=names.INSTANCE_TYPE_LABEL)]
+    hostname: Annotated[str, Field(alias=names.HOSTNAME_LABEL)]
+    zone: Annotated[str, Field(alias=names.ZONE_LABEL)]
+    capacity_type: Annotated[str, Field(alias=names.CAPACITY_TYPE_LABEL)]
 
 
-class ClaimMeta(Struct, gc=False, rename="camel"):
-    """The ``metadata`` of a NodeClaim. The annotations are validated only if they are read."""
+class ClaimAnnotations(TypedDict, total=False):
+    """The annotations of a NodeClaim that noderotation reads: first Karpenter's, and then its own."""
 
-    name: Annotated[str, Meta(min_length=1)]
-    uid: Annotated[str, Meta(min_length=1)]
-    creation_timestamp: str
-    resource_version: str | None = None
-    deletion_timestamp: str | None = None
-    annotations: dict[str, object] | None = None
-    labels: ClaimLabels | None = None
+    nodepool_hash: Annotated[str, Field(alias=names.NODEPOOL_HASH_ANNOTATION)]
+    nodeclass_hash: Annotated[str, Field(validation_alias=_NODECLASS_HASH_KEYS)]
+    terminates_at: Annotated[str, Field(alias=names.TERMINATION_TIME_ANNOTATION)]
+    state: Annotated[str, Field(alias=names.STATE)]
+    started_at: Annotated[str, Field(alias=names.STARTED_AT)]
+    failed_at: Annotated[str, Field(alias=names.FAILED_AT)]
+    retry_count: Annotated[str, Field(alias=names.RETRY_COUNT)]
+    other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
+    frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
+    larger_node: Annotated[str, Field(alias=names.LARGER_NODE)]
+    waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
+    surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
+    pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
+    due: Annotated[str, Field(alias=names.DUE)]
 
 
-class ClaimSpec(Struct, gc=False, rename="camel"):
+class ClaimMeta(TypedDict):
+    """The ``metadata`` of a NodeClaim."""
+
+    name: Name
+    uid: Name
+    creationTimestamp: str
+    resourceVersion: NotRequired[str | None]
+    deletionTimestamp: NotRequired[str | None]
+    annotations: NotRequired[ClaimAnnotations | None]
+    labels: NotRequired[ClaimLabels | None]
+
+
+class ClaimSpec(TypedDict, total=False):
     """The ``spec`` fields of a NodeClaim that set when it expires and how long its drain may take."""
 
-    expire_after: str | None = None
-    termination_grace_period: str | None = None
+    expireAfter: str | None
+    terminationGracePeriod: str | None
 
 
-class ClaimCondition(Struct, gc=False):
+class ClaimCondition(ConditionShape):
     """A condition of a NodeClaim, with its reason."""
 
-    type: str
-    status: str
-    reason: str | None = None
+    reason: NotRequired[str | None]
 
 
-class ClaimStatus(Struct, gc=False, rename="camel"):
+class ClaimStatus(TypedDict, total=False):
     """The ``status`` fields of a NodeClaim that every sync reads: the Node, the image and conditions."""
 
-    node_name: str | None = None
-    image_id: str | None = field(default=None, name="imageID")
-    conditions: list[ClaimCondition] | None = None
+    nodeName: str | None
+    imageID: str | None
+    conditions: list[ClaimCondition] | None
 
 
-class ClaimShape(Struct, gc=False):
+class ClaimShape(TypedDict):
     """The schema of a NodeClaim in a sync request."""
 
     metadata: ClaimMeta
-    spec: ClaimSpec | None = None
-    status: ClaimStatus | None = None
+    spec: NotRequired[ClaimSpec | None]
+    status: NotRequired[ClaimStatus | None]

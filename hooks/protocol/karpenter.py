@@ -12,15 +12,14 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
 from hooks import names
-from hooks.protocol.claim_shapes import ClaimLabels, ClaimShape, ClaimSpec, ClaimStatus
+from hooks.protocol.claim_shapes import ClaimCondition, ClaimShape
 from hooks.protocol.common_fields import (
     CONDITION_TRUE,
     READY,
@@ -31,7 +30,6 @@ from hooks.protocol.common_fields import (
     require_timestamp,
     transition_time,
 )
-from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter_shapes import (
     ClaimDetails,
     DisruptionBudget,
@@ -42,7 +40,7 @@ from hooks.protocol.karpenter_shapes import (
 )
 from hooks.protocol.lanes import parse_lanes
 from hooks.protocol.records import parse_record, valid_record
-from hooks.protocol.validation import from_object, struct_from_object
+from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import MAX_LANES, lane_key
@@ -81,15 +79,6 @@ _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
 )
 _COUNT_PATTERN: Final = re.compile(r"[0-9]{1,9}")
 _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimState}
-_NODECLASS_HASH_KEYS: Final = (
-    "karpenter.k8s.aws/ec2nodeclass-hash",
-    "eks.amazonaws.com/nodeclass-hash",
-    "karpenter.azure.com/aksnodeclass-hash",
-    "karpenter.k8s.gcp/gcenodeclass-hash",
-    "karpenter.kwok.sh/kwoknodeclass-hash",
-)
-"""The annotations in which Karpenter's providers record the hash of a NodeClaim's node class."""
-
 _RECORDS: Final[Mapping[str, Any]] = {
     **{lane_key(lane, names.VERIFYING): Move for lane in range(1, MAX_LANES + 1)},
     names.LAST_VERIFIED: Move,
@@ -111,7 +100,7 @@ def parse_nodeclaim(value: object) -> Claim:
 
     Raises ShapeError if ``value`` is not a valid NodeClaim.
     """
-    claim = claim_from(struct_from_object(ClaimShape, value))
+    claim = claim_from(from_object(ClaimShape, value))
     details = from_object(ClaimDetails, value)
     spec, status = details.get("spec") or {}, details.get("status") or {}
     allocatable = status.get("allocatable")
@@ -131,66 +120,73 @@ def parse_nodeclaim(value: object) -> Claim:
 
 
 def claim_from(shape: ClaimShape) -> Claim:
-    """Convert a NodeClaim that has passed schema validation to the :class:`Claim` dataclass.
-
-    This function must be fast, because a sync request can contain a thousand NodeClaims.
-    """
-    meta, spec, status = shape.metadata, shape.spec or ClaimSpec(), shape.status or ClaimStatus()
-    labels, annotations = meta.labels or ClaimLabels(), meta.annotations or {}
-    node_name, deleted = status.node_name or "", meta.deletion_timestamp
-    ready = registered = drifted = False
-    disruption = nodeclass_hash = ""
-    for condition in status.conditions or ():
-        kind = condition.type
-        if kind == READY:
-            ready = condition.status == CONDITION_TRUE
-        elif kind == _REGISTERED:
-            registered = condition.status == CONDITION_TRUE
-        elif kind == _DRIFTED:
-            drifted = condition.status == CONDITION_TRUE
-        elif kind == _DISRUPTION_REASON and condition.status == CONDITION_TRUE:
-            disruption = disruption or condition.reason or ""
-        elif kind == _REBOOTING and condition.status == CONDITION_TRUE:
-            disruption = names.REPAIR_DISRUPTION
-    for key in _NODECLASS_HASH_KEYS:
-        if key in annotations:
-            nodeclass_hash = _annotation(annotations, key) or ""
-            break
-    nodepool_hash = _annotation(annotations, names.NODEPOOL_HASH_ANNOTATION) or ""
-    # Passing all of these by name takes twice as long.
-    claim = Claim(
-        meta.name,
-        meta.uid,
-        require_timestamp(meta.creation_timestamp, "metadata.creationTimestamp"),
-        meta.resource_version or "",
-        require_timestamp(deleted, "metadata.deletionTimestamp") if deleted else None,
-        ready,
-        registered,
-        drifted,
-        node_name,
-        labels.hostname or node_name,
-        labels.pool,
-        labels.instance_type,
-        parse_karpenter_duration(spec.expire_after),
-        parse_karpenter_duration(spec.termination_grace_period),
-        Revision(status.image_id or "", nodepool_hash, nodeclass_hash),
-        zone=labels.zone,
-        capacity_type=labels.capacity_type,
-        disruption=disruption,
+    """Convert a NodeClaim that has passed schema validation to the :class:`Claim` dataclass."""
+    meta = shape["metadata"]
+    labels = meta.get("labels") or {}
+    annotations = meta.get("annotations") or {}
+    spec = shape.get("spec") or {}
+    status = shape.get("status") or {}
+    node_name = status.get("nodeName") or ""
+    conditions = status.get("conditions") or ()
+    is_true = {each["type"]: each["status"] == CONDITION_TRUE for each in conditions}
+    deleting_since = None
+    if deletion_timestamp := meta.get("deletionTimestamp"):
+        deleting_since = require_timestamp(deletion_timestamp, "metadata.deletionTimestamp")
+    # Only failures caused by a lack of capacity relax the successor node's requirements. If
+    # this count is invalid, attribute every failure to another cause, so nothing is relaxed.
+    other_failures = _parse_count(annotations.get("other_failures"))
+    if isinstance(other_failures, Malformed):
+        other_failures = sys.maxsize
+    return Claim(
+        name=meta["name"],
+        uid=meta["uid"],
+        created=require_timestamp(meta["creationTimestamp"], "metadata.creationTimestamp"),
+        resource_version=meta.get("resourceVersion") or "",
+        deleting_since=deleting_since,
+        ready=is_true.get(READY, False),
+        registered=is_true.get(_REGISTERED, False),
+        drifted=is_true.get(_DRIFTED, False),
+        node_name=node_name,
+        hostname=labels.get("hostname") or node_name,
+        pool=labels.get("pool", ""),
+        instance_type=labels.get("instance_type", ""),
+        zone=labels.get("zone", ""),
+        capacity_type=labels.get("capacity_type", ""),
+        expire_after=parse_karpenter_duration(spec.get("expireAfter")),
+        termination_grace_period=parse_karpenter_duration(spec.get("terminationGracePeriod")),
+        revision=Revision(
+            status.get("imageID") or "",
+            annotations.get("nodepool_hash", ""),
+            annotations.get("nodeclass_hash", ""),
+        ),
+        disruption=_disruption(conditions),
+        terminates_at=parse_timestamp(annotations.get("terminates_at")),
+        state=_parse_state(annotations.get("state")),
+        started_at=parse_timestamp(annotations.get("started_at")),
+        failed_at=parse_timestamp(annotations.get("failed_at")),
+        retry_count=_parse_count(annotations.get("retry_count")),
+        other_failures=other_failures,
+        frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
+        larger_node=annotations.get("larger_node") or None,
+        waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
+        surge_claim=annotations.get("surge_claim") or None,
+        # An invalid record is overwritten, and the pre-pull starts again.
+        pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),
+        due_requested=annotations.get("due") == names.TRUE,
     )
-    # Most NodeClaims have no further annotation to parse.
-    if names.PREFIX in "".join(annotations) or names.TERMINATION_TIME_ANNOTATION in annotations:
-        return _with_annotations(claim, partial(_annotation, annotations))
-    return claim
 
 
-def _annotation(annotations: Mapping[str, object], key: str) -> str | None:
-    """Return the value of an annotation, or None if it is absent. Raise ShapeError if it is no string."""
-    if key not in annotations:
-        return None
-    if not isinstance(value := annotations[key], str):
-        raise ShapeError(f"metadata.annotations.{key}", "should be a valid string")
-    return value
+def _disruption(conditions: Sequence[ClaimCondition]) -> str:
+    """Return why Karpenter is disrupting a NodeClaim, or "" if it is not. A reboot takes precedence."""
+    reason = ""
+    for condition in conditions:
+        if condition["status"] != CONDITION_TRUE:
+            continue
+        if condition["type"] == _REBOOTING:
+            return names.REPAIR_DISRUPTION
+        if condition["type"] == _DISRUPTION_REASON:
+            reason = condition.get("reason") or ""
+    return reason
 
 
 def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
@@ -202,29 +198,6 @@ def defaults_of(spec: Mapping[str, Any]) -> Mapping[str, str]:
     """
     group = (spec.get("nodeClassRef") or {}).get("group")
     return _AUTO_MODE_DEFAULTS if group == _AUTO_MODE_GROUP else _KARPENTER_DEFAULTS
-
-
-def _with_annotations(claim: Claim, annotation: Callable[[str], str | None]) -> Claim:
-    """Parse a NodeClaim's noderotation.io annotations, and return a copy of ``claim`` with their values."""
-    other_failures = _parse_count(annotation(names.OTHER_FAILURES))
-    return replace(
-        claim,
-        state=_parse_state(annotation(names.STATE)),
-        started_at=parse_timestamp(annotation(names.STARTED_AT)),
-        failed_at=parse_timestamp(annotation(names.FAILED_AT)),
-        retry_count=_parse_count(annotation(names.RETRY_COUNT)),
-        # Only failures caused by a lack of capacity relax the successor node's requirements. If
-        # this count is invalid, attribute every failure to another cause, so nothing is relaxed.
-        other_failures=other_failures if isinstance(other_failures, int) else sys.maxsize,
-        frozen_attempt=parse_timestamp(annotation(names.FROZEN_ATTEMPT)),
-        larger_node=annotation(names.LARGER_NODE) or None,
-        waited_attempt=parse_timestamp(annotation(names.WAITED_ATTEMPT)),
-        surge_claim=annotation(names.SURGE_CLAIM) or None,
-        # An invalid record is overwritten, and the pre-pull starts again.
-        pre_pull=valid_record(PullRecord, annotation(names.PRE_PULL)),
-        due_requested=annotation(names.DUE) == names.TRUE,
-        terminates_at=parse_timestamp(annotation(names.TERMINATION_TIME_ANNOTATION)),
-    )
 
 
 def _parse_state(text: str | None) -> ClaimState | Malformed | None:

@@ -21,13 +21,6 @@ from hooks.protocol.common_fields import (
 )
 
 
-class ClaimDetailMeta(TypedDict):
-    """The name and UID of a NodeClaim. Unlike msgspec, pydantic refuses a file's invalid UTF-8 in them."""
-
-    name: Name
-    uid: Name
-
-
 class ClaimDetailSpec(TypedDict, total=False):
     """The ``spec`` of a NodeClaim, of which only ``requirements`` is read."""
 
@@ -50,7 +43,6 @@ class ClaimDetails(TypedDict):
     schema of :mod:`hooks.protocol.claim_shapes`.
     """
 
-    metadata: ClaimDetailMeta
     spec: NotRequired[ClaimDetailSpec | None]
     status: NotRequired[ClaimDetailStatus | None]
 

@@ -11,10 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Final, Generic, TypeVar
+from typing import Annotated, Final, TypeVar
 
-from msgspec import Raw, Struct, field, json
-from pydantic import TypeAdapter
+from pydantic import Field, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -26,7 +25,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import claim_from, pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
 from hooks.protocol.policy import PolicyShape, policy_from
-from hooks.protocol.validation import adapter_for, from_bytes, struct_from_bytes
+from hooks.protocol.validation import from_bytes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
@@ -50,33 +49,33 @@ class SyncRequest:
     placeholders: tuple[Pod, ...]
 
 
-class Attachments(Struct):
+class Attachments(TypedDict):
     """The ``attachments`` of a NodePool sync request: the Pods that noderotation created for the NodePool.
 
     ``attachments`` must have a key for the kind Pod, even if no placeholder Pod exists.
     """
 
-    pods: dict[str, Raw] | None = field(name=names.POD_GROUP)
+    pods: Annotated[dict[str, PodShape] | None, Field(alias=names.POD_GROUP)]
 
 
-class Related(Struct, Generic[S]):
+class Related(TypedDict):
     """The ``related`` objects of a NodePool sync request: RotationPolicies, NodeClaims and Nodes.
 
     Metacontroller sends these objects because the customize hook asked for them. ``related`` must have
     a key for each of these kinds, even if no object of that kind exists.
     """
 
-    policies: dict[str, Raw] | None = field(name=names.ROTATIONPOLICY_GROUP)
-    claims: dict[str, S] | None = field(name=names.NODECLAIM_GROUP)
-    nodes: dict[str, Raw] | None = field(name=names.NODE_GROUP)
+    policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
+    claims: Annotated[dict[str, ClaimShape] | None, Field(alias=names.NODECLAIM_GROUP)]
+    nodes: Annotated[dict[str, NodeShape] | None, Field(alias=names.NODE_GROUP)]
 
 
-class SyncShape(Struct, Generic[S]):
-    """The schema of a NodePool's sync request. Each ``Raw`` is the JSON of an object that pydantic parses."""
+class SyncShape(TypedDict):
+    """The schema of the sync request that Metacontroller sends for a NodePool."""
 
-    object: Raw
+    object: PoolShape
     attachments: Attachments
-    related: Related[S]
+    related: Related
 
 
 class NamedMeta(TypedDict):
@@ -97,18 +96,7 @@ class CustomizeShape(TypedDict):
     parent: NamedShape
 
 
-def _parser(shape: type[S], read: Callable[[S], V]) -> Callable[[Raw], V]:
-    """Return a function that validates the JSON of one object against ``shape``, and then calls ``read``."""
-    adapter = adapter_for(shape)
-    return lambda raw: read(from_bytes(adapter, bytes(raw)))
-
-
-_parse_pool: Final = _parser(PoolShape, pool_from)
-_parse_policy: Final = _parser(PolicyShape, policy_from)
-_parse_node: Final = _parser(NodeShape, node_from)
-_parse_pod: Final = _parser(PodShape, pod_from)
-_CLAIMS: Final = f"related.{names.NODECLAIM_GROUP}"
-_SYNC: Final = json.Decoder(SyncShape[ClaimShape])
+_SYNC: Final = TypeAdapter(SyncShape)
 _CUSTOMIZE: Final = TypeAdapter(CustomizeShape)
 
 
@@ -122,10 +110,10 @@ def parse_sync(body: bytes) -> SyncRequest:
     An invalid annotation value or RotationPolicy raises no error. In the result, the value becomes a
     ``Malformed`` object, and the policy becomes an :class:`InvalidPolicy`.
     """
-    shape = _decode_sync(body)
-    related = shape.related
+    shape = from_bytes(_SYNC, body)
+    related = shape["related"]
     try:
-        pool = _parse_pool(shape.object)
+        pool = pool_from(shape["object"])
     except ShapeError as error:
         raise error.with_parent("object") from None
     if not pool.uid:
@@ -133,25 +121,14 @@ def parse_sync(body: bytes) -> SyncRequest:
     return SyncRequest(
         pool=pool,
         policies=parse_object_map(
-            f"related.{names.ROTATIONPOLICY_GROUP}", _parse_policy, related.policies
+            f"related.{names.ROTATIONPOLICY_GROUP}", policy_from, related["policies"]
         ),
-        claims=parse_object_map(_CLAIMS, claim_from, related.claims),
-        nodes=parse_object_map(f"related.{names.NODE_GROUP}", _parse_node, related.nodes),
+        claims=parse_object_map(f"related.{names.NODECLAIM_GROUP}", claim_from, related["claims"]),
+        nodes=parse_object_map(f"related.{names.NODE_GROUP}", node_from, related["nodes"]),
         placeholders=parse_object_map(
-            f"attachments.{names.POD_GROUP}", _parse_pod, shape.attachments.pods
+            f"attachments.{names.POD_GROUP}", pod_from, shape["attachments"]["pods"]
         ),
     )
-
-
-def _decode_sync(body: bytes) -> SyncShape[ClaimShape]:
-    try:
-        return struct_from_bytes(_SYNC, body)
-    except ShapeError:
-        # msgspec does not name the invalid entry of a map, so parse the NodeClaims again one by one.
-        claims = struct_from_bytes(json.Decoder(SyncShape[Raw]), body).related.claims
-        decoder = json.Decoder(ClaimShape)
-        parse_object_map(_CLAIMS, lambda raw: struct_from_bytes(decoder, bytes(raw)), claims)
-        raise
 
 
 def parse_customize(body: bytes) -> str:

@@ -11,12 +11,11 @@ Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Annotated, Any, Final, NotRequired
+from typing import Annotated, Final, NotRequired
 
-from pydantic import Field, TypeAdapter
+from pydantic import Field, OnErrorOmit, TypeAdapter
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -52,14 +51,28 @@ class PolicyRequest:
     """The Halted condition in the policy's current status, or None if it is absent or invalid."""
 
 
+class StatusCondition(TypedDict):
+    """A condition in the status of a RotationPolicy."""
+
+    type: str
+    status: str
+    lastTransitionTime: str
+
+
+class ParentStatus(TypedDict):
+    """The ``status`` of a RotationPolicy, of which only the valid conditions are read."""
+
+    conditions: list[OnErrorOmit[StatusCondition]]
+
+
 class ParentShape(PolicyShape):
     """The ``parent`` of a sync request: the RotationPolicy being synced, with its status.
 
-    ``status`` is not validated, because a client other than noderotation may have written anything
-    there.
+    An invalid ``status`` counts as absent, because a client other than noderotation may have written
+    anything there.
     """
 
-    status: NotRequired[Any]
+    status: NotRequired[OnErrorOmit[ParentStatus]]
 
 
 class PolicyRelated(TypedDict):
@@ -112,8 +125,8 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         policy=policy,
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
-        current_ready=next(_conditions_of_type(status, READY), None),
-        current_halted=next(_conditions_of_type(status, HALTED), None),
+        current_ready=_previous_condition(status, READY),
+        current_halted=_previous_condition(status, HALTED),
     )
 
 
@@ -125,13 +138,12 @@ def parse_policy_customize(body: bytes) -> Selector | None:
     return parse_policy(from_bytes(_CUSTOMIZE, body)["parent"]).selector
 
 
-def _conditions_of_type(status: object, condition_type: str) -> Iterator[PreviousCondition]:
-    conditions = status.get("conditions") if isinstance(status, dict) else None
-    for condition in conditions if isinstance(conditions, list) else ():
-        if not isinstance(condition, dict) or condition.get("type") != condition_type:
-            continue
-        since = condition.get("lastTransitionTime")
-        transition_time = parse_timestamp(since) if isinstance(since, str) else None
-        condition_status = condition.get("status")
-        if isinstance(condition_status, str) and isinstance(transition_time, datetime):
-            yield PreviousCondition(condition_status, transition_time)
+def _previous_condition(status: ParentStatus | None, kind: str) -> PreviousCondition | None:
+    """Return the first condition of type ``kind`` that has a valid transition time, or None."""
+    if status is None:
+        return None
+    for condition in status["conditions"]:
+        since = parse_timestamp(condition["lastTransitionTime"])
+        if condition["type"] == kind and isinstance(since, datetime):
+            return PreviousCondition(condition["status"], since)
+    return None

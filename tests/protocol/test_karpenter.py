@@ -403,7 +403,6 @@ def test_other_keys_are_not_left_over() -> None:
         ({"metadata": {}}, "metadata.name"),
         ({"metadata": {"name": "api", "uid": "u"}}, "metadata.creationTimestamp"),
         ({"metadata": claim()["metadata"] | {"name": "\udcff"}}, "metadata.name"),
-        ({"metadata": claim()["metadata"] | {"labels": {"\udcff": ""}}}, "body"),
         (claim(status={"allocatable": {"cpu": "x"}}), "status.allocatable.cpu"),
         (claim(status={"conditions": [{"type": "Ready"}]}), "status.conditions[0].status"),
         (claim(spec={"requirements": [{"key": "a"}]}), "spec.requirements[0].operator"),
@@ -413,6 +412,12 @@ def test_what_is_no_claim_names_the_field(value: object, field: str) -> None:
     with pytest.raises(ShapeError) as caught:
         parse_nodeclaim(value)
     assert caught.value.field == field
+
+
+def test_invalid_utf8_in_a_label_that_is_not_read_is_ignored() -> None:
+    meta = claim()["metadata"]
+    odd = parse_nodeclaim({"metadata": meta | {"labels": {"\udcff": ""}}})
+    assert odd == parse_nodeclaim({"metadata": meta | {"labels": {}}})
 
 
 @pytest.mark.parametrize(
