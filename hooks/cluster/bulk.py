@@ -163,5 +163,12 @@ def _name_and_namespace(item: Json) -> tuple[str, str | None]:
 
 def _changed_keys(ops: list[Json]) -> tuple[str, ...]:
     """Return the annotation keys, label keys and field names that a JSON Patch changes."""
-    escaped_keys = (op["path"].rpartition("/")[2] for op in ops if op["op"] != "test")
-    return tuple(dict.fromkeys(key.replace("~1", "/").replace("~0", "~") for key in escaped_keys))
+    keys = []
+    for op in ops:
+        if op["op"] == "test":
+            continue
+        # A path is /metadata/annotations/KEY, /metadata/labels/KEY, or begins with /spec/FIELD.
+        path = op["path"].split("/")
+        key = path[2] if op["path"].startswith("/spec/") else path[-1]
+        keys.append(key.replace("~1", "/").replace("~0", "~"))
+    return tuple(dict.fromkeys(keys))

@@ -54,9 +54,9 @@ REMOVED = [
         "namespace": None,
         "name": "old",
         "keys": [
-            "noderotation.io/surge-for",
-            "noderotation.io/do-not-disrupt-owned",
             "karpenter.sh/do-not-disrupt",
+            "noderotation.io/do-not-disrupt-owned",
+            "noderotation.io/surge-for",
         ],
     },
     {
@@ -73,7 +73,7 @@ REMOVED = [
 
 
 FREEZING = (
-    "noderotation.io/surge-for, noderotation.io/do-not-disrupt-owned, karpenter.sh/do-not-disrupt"
+    "karpenter.sh/do-not-disrupt, noderotation.io/do-not-disrupt-owned, noderotation.io/surge-for"
 )
 TRACKING = (
     "graceful-drain.stonal.com/last-pod-uid, graceful-drain.stonal.com/restarted-at, "

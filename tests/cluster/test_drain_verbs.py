@@ -148,8 +148,8 @@ def test_a_patch_is_computed_on_what_was_observed(server: StandIn, verbs: DrainA
     (seen,) = server.seen
     assert seen.body == [
         {"op": "test", "path": "/metadata/resourceVersion", "value": "5"},
-        {"op": "add", "path": "/metadata/annotations/d~1since", "value": "t1"},
         {"op": "remove", "path": "/metadata/annotations/a"},
+        {"op": "add", "path": "/metadata/annotations/d~1since", "value": "t1"},
     ]
     with pytest.raises(Conflict):
         send_deployment_patch(verbs, build_patch(WEB, ("d/since", "t2")), observed)

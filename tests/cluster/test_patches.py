@@ -7,7 +7,8 @@ from typing import Any
 import jsonpatch
 import pytest
 
-from hooks.cluster.patches import build_patch, failed_test, pointer
+from hooks import names
+from hooks.cluster.patches import build_patch, failed_test
 
 Json = dict[str, Any]
 Keys = dict[str, str | None]
@@ -33,7 +34,7 @@ def thing(**parts: Json | None) -> Json:
         (
             thing(annotations={}),
             {"a/b": "1"},
-            [{"op": "add", "path": "/metadata/annotations", "value": {"a/b": "1"}}],
+            [{"op": "add", "path": "/metadata/annotations/a~1b", "value": "1"}],
         ),
         (
             thing(annotations={"x": "y"}),
@@ -43,7 +44,7 @@ def thing(**parts: Json | None) -> Json:
         (
             thing(annotations={"a/b": "0"}),
             {"a/b": "1"},
-            [{"op": "add", "path": "/metadata/annotations/a~1b", "value": "1"}],
+            [{"op": "replace", "path": "/metadata/annotations/a~1b", "value": "1"}],
         ),
         # kubernetes-client 93: a key with a slash is removed by its escaped pointer ...
         (
@@ -95,7 +96,7 @@ def test_annotations(observed: Json, annotations: Keys, expected: list[Json]) ->
         (
             {"unschedulable": False},
             True,
-            [{"op": "add", "path": "/spec/unschedulable", "value": True}],
+            [{"op": "replace", "path": "/spec/unschedulable", "value": True}],
         ),
         ({"unschedulable": True}, True, []),
         ({"unschedulable": True}, False, [{"op": "remove", "path": "/spec/unschedulable"}]),
@@ -133,8 +134,53 @@ def test_the_observed_object_is_left_as_it_was() -> None:
     assert observed == thing(annotations={"a/b": "1"})
 
 
-def test_a_pointer_escapes_tilde_before_slash() -> None:
-    assert pointer("metadata", "annotations", "~/~1") == "/metadata/annotations/~0~1~01"
+def test_a_removed_and_an_added_key_with_one_value_are_no_move() -> None:
+    observed = thing(annotations={"a": "true"}, labels={"b": "x"})
+    assert build_patch(observed, annotations={"a": None}, labels={"c": "true"}) == [
+        TEST,
+        {"op": "remove", "path": "/metadata/annotations/a"},
+        {"op": "add", "path": "/metadata/labels/c", "value": "true"},
+    ]
+
+
+def test_the_order_of_the_keys_does_not_change_the_patch() -> None:
+    present, wanted = dict.fromkeys("abcd", "1"), {"a": None, "b": None, "c": "2", "d": "2"}
+    wanted |= {"e": "3", "f": "3"}
+    forwards = build_patch(thing(annotations=present), annotations=wanted)
+    backwards = build_patch(
+        thing(annotations=dict(reversed(present.items()))),
+        annotations=dict(reversed(wanted.items())),
+    )
+    assert forwards == backwards
+
+
+def test_a_patch_for_a_part_of_an_object_leaves_the_rest() -> None:
+    whole = thing(annotations={"a": "1"}, spec={"unschedulable": True})
+    ops = build_patch({"metadata": whole["metadata"]}, annotations={"a": "2"}, unschedulable=False)
+    assert jsonpatch.apply_patch(whole, ops) == thing(
+        annotations={"a": "2"}, spec={"unschedulable": True}
+    )
+
+
+OURS: Json = {"key": names.CLOSED, "effect": "NoSchedule"}
+GPU: Json = {"key": "gpu", "effect": "NoSchedule"}
+SPOT: Json = {"key": "spot", "value": "true", "effect": "NoExecute"}
+
+
+@pytest.mark.parametrize(
+    ("before", "closed", "after"),
+    [
+        ({}, True, {"taints": [OURS]}),
+        ({"taints": [GPU]}, True, {"taints": [GPU, OURS]}),
+        ({"taints": [OURS, GPU, SPOT]}, True, {"taints": [GPU, SPOT, OURS]}),
+        ({"taints": [GPU, OURS, SPOT]}, False, {"taints": [GPU, SPOT]}),
+        ({"taints": [OURS]}, False, {}),
+    ],
+)
+def test_the_other_taints_stay(before: Json, closed: bool, after: Json) -> None:
+    ops = build_patch(thing(spec=before), closed=closed)
+    assert jsonpatch.apply_patch(thing(spec=before), ops) == thing(spec=after)
+    assert build_patch(thing(spec=after), closed=closed) == []
 
 
 @pytest.mark.parametrize(
@@ -163,20 +209,22 @@ ESCAPED = "kubectl.kubernetes.io~1restartedAt"
 
 
 @pytest.mark.parametrize(
-    ("template", "path", "value"),
+    ("template", "op", "path", "value"),
     [
-        ({"metadata": {"annotations": {"a": "b"}}}, "/annotations/" + ESCAPED, "t2"),
-        ({"metadata": {"annotations": {RESTART: "t1"}}}, "/annotations/" + ESCAPED, "t2"),
-        ({"metadata": {"labels": {"app": "a"}}}, "/annotations", {RESTART: "t2"}),
-        ({"metadata": {"labels": {"app": "a"}, "annotations": None}}, "/annotations", {RESTART: "t2"}),
-        ({"metadata": {}}, "", {"annotations": {RESTART: "t2"}}),
-        ({}, "", {"annotations": {RESTART: "t2"}}),
+        ({"metadata": {"annotations": {"a": "b"}}}, "add", "/annotations/" + ESCAPED, "t2"),
+        ({"metadata": {"annotations": {RESTART: "t1"}}}, "replace", "/annotations/" + ESCAPED, "t2"),
+        ({"metadata": {"labels": {"app": "a"}}}, "add", "/annotations", {RESTART: "t2"}),
+        ({"metadata": {"annotations": None}}, "replace", "/annotations", {RESTART: "t2"}),
+        ({"metadata": {}}, "add", "/annotations", {RESTART: "t2"}),
+        ({}, "add", "", {"annotations": {RESTART: "t2"}}),
     ],
 )  # fmt: skip
-def test_a_restart_is_of_the_pod_template(template: Json, path: str, value: object) -> None:
+def test_a_restart_is_of_the_pod_template(
+    template: Json, op: str, path: str, value: object
+) -> None:
     observed = thing(spec={"template": template})
     ops = build_patch(observed, restarted_at="t2")
-    assert ops == [TEST, {"op": "add", "path": f"/spec/template/metadata{path}", "value": value}]
+    assert ops == [TEST, {"op": op, "path": f"/spec/template/metadata{path}", "value": value}]
     changed = jsonpatch.apply_patch(observed, ops)
     assert changed["spec"]["template"]["metadata"]["annotations"][RESTART] == "t2"
     assert build_patch(changed, restarted_at="t2") == []

@@ -46,6 +46,7 @@ def test_the_uninstall_reopens_every_node_and_keeps_other_taints(
     cluster.put(POLICIES, policy(labels={}, jobs={}))
     result = sweep_all(connection, names.NAMESPACE)
     assert (len(result.changes), result.failures) == (3, ())
+    assert all("taints" in change.keys for change in result.changes)
     assert names.PREFIX not in str(nodes_of(connection))
     assert nodes_of(connection)["closed"]["spec"] == {"taints": [FOREIGN]}
     assert sweep_all(connection, names.NAMESPACE).changes == ()

@@ -95,15 +95,14 @@ def test_at_the_start_only_what_no_anchor_refers_to_goes(
                 "Node",
                 "stale",
                 keys=(
-                    *keys("surge-for", "do-not-disrupt-owned"),
                     DO_NOT_DISRUPT,
-                    *keys("cordoned"),
+                    *keys("cordoned", "do-not-disrupt-owned", "surge-for"),
                     "unschedulable",
                 ),
             ),
             Change("Node", "operators", keys=keys("surge-for")),
             Change(
-                "NodeClaim", "old-1", keys=keys("state", "failed-at", "started-at", "surge-claim")
+                "NodeClaim", "old-1", keys=keys("started-at", "surge-claim", "failed-at", "state")
             ),
         )
     )

@@ -117,8 +117,17 @@ def call(fixture: Fixture) -> Called:
         told["answer"] = json.loads(answer)
         if isinstance(hook, Watched):
             told["decision"] = hook.decision()
-    told |= {"writes": live.writes, "log": _plain(lines), "metrics": shown(hook)}
+    writes = [_with_replace_as_add(write) for write in live.writes]
+    told |= {"writes": writes, "log": _plain(lines), "metrics": shown(hook)}
     return Called(answer, told, live.reads)
+
+
+def _with_replace_as_add(write: Json) -> Json:
+    """Spell each ``replace`` of a patch as ``add``, which does the same to a key that exists."""
+    if "ops" not in write:
+        return write
+    ops = [op | {"op": "add"} if op["op"] == "replace" else op for op in write["ops"]]
+    return write | {"ops": ops}
 
 
 def _plain(lines: Sequence[Mapping[str, object]]) -> Json:

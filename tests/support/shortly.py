@@ -27,7 +27,7 @@ def short(write: Json) -> str:
 def _tokens(op: Json) -> list[str]:
     parts = [p.replace("~1", "/").replace("~0", "~") for p in op["path"].split("/")[1:]]
     if parts == ["spec", "unschedulable"]:
-        return ["unschedulable" if op["op"] == "add" else "-unschedulable"]
+        return ["-unschedulable" if op["op"] == "remove" else "unschedulable"]
     label = "label:" if parts[1] == "labels" else ""
     if len(parts) == 2:
         return [f"{label}{_key(key)}={value}" for key, value in op["value"].items()]
