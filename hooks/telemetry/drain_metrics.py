@@ -6,10 +6,8 @@ end of a rollout is counted only once.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
 from datetime import timedelta
-from threading import Lock
 from typing import Final
 
 from prometheus_client.metrics_core import Metric as Family
@@ -20,7 +18,7 @@ from hooks.drain.last_replica import DENIALS
 from hooks.drain.reasons import Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE
 from hooks.telemetry import definitions
-from hooks.telemetry.families import Distribution, Labels, counter_of, histogram_of
+from hooks.telemetry.families import new_counter, new_histogram
 
 ROLLOUT_BOUNDS: Final = tuple(5.0 * 2**step for step in range(10))
 """The histogram buckets for the duration of a rollout, from 5 seconds to about 43 minutes."""
@@ -33,25 +31,20 @@ class EvictionMetrics(Collector):
         decisions = {(row.answer, row.reason) for row in TABLE}
         decisions |= {(Answer.DENY, reason) for reason in DENIALS}
         other_reasons = set(Reason) - {reason for _, reason in decisions}
-        self._lock = Lock()
+        decisions |= {(Answer.ALLOW, reason) for reason in other_reasons}
+        self._responses = new_counter(definitions.EVICTIONS)
         # Every series starts at zero, because Prometheus would otherwise miss its first increase.
-        self._responses: Counter[Labels] = Counter(
-            dict.fromkeys(
-                sorted(decisions | {(Answer.ALLOW, reason) for reason in other_reasons}), 0
-            )
-        )
+        for answer, reason in sorted(decisions):
+            self._responses.labels(answer, reason)
 
     def count_response(self, answer: Answer, reason: Reason) -> None:
         """Count one response to an eviction request."""
-        with self._lock:
-            self._responses[str(answer), str(reason)] += 1
+        self._responses.labels(answer, reason).inc()
 
     @override
     def collect(self) -> Iterator[Family]:
         """Yield the counter of eviction responses for a Prometheus scrape."""
-        with self._lock:
-            family = counter_of(definitions.EVICTIONS, self._responses)
-        yield family
+        yield from self._responses.collect()
 
 
 class RolloutMetrics(Collector):
@@ -61,26 +54,22 @@ class RolloutMetrics(Collector):
     """
 
     def __init__(self) -> None:
-        self._lock = Lock()
-        self._outcomes: Counter[Labels] = Counter({(str(outcome),): 0 for outcome in Outcome})
-        self._durations = Distribution(ROLLOUT_BOUNDS)
+        self._outcomes = new_counter(definitions.ROLLOUTS)
+        self._durations = new_histogram(definitions.ROLLOUT_DURATION, ROLLOUT_BOUNDS)
+        for outcome in sorted(Outcome):
+            self._outcomes.labels(outcome)
 
     def count_outcome(self, outcome: Outcome, took: timedelta | None) -> None:
         """Count a finished Deployment restart by its outcome, and record its duration if it completed.
 
         ``took`` is the time since the eviction request that triggered the restart, or None if unknown.
         """
-        with self._lock:
-            self._outcomes[str(outcome),] += 1
-            if outcome is Outcome.COMPLETED and took is not None:
-                self._durations.observe(took.total_seconds())
+        self._outcomes.labels(outcome).inc()
+        if outcome is Outcome.COMPLETED and took is not None:
+            self._durations.observe(took.total_seconds())
 
     @override
     def collect(self) -> Iterator[Family]:
         """Yield the counter of rollout outcomes and the histogram of durations for a Prometheus scrape."""
-        with self._lock:
-            families = [
-                counter_of(definitions.ROLLOUTS, self._outcomes),
-                histogram_of(definitions.ROLLOUT_DURATION, {(): self._durations}),
-            ]
-        yield from families
+        yield from self._outcomes.collect()
+        yield from self._durations.collect()

@@ -1,29 +1,25 @@
-"""Stores histogram data, and converts values into prometheus_client metric families.
+"""Creates prometheus_client's counters, histograms and gauge families from the metrics' definitions.
 
-:mod:`hooks.telemetry.metrics` and :mod:`hooks.telemetry.drain_metrics` collect the values, and
+:mod:`hooks.telemetry.metrics` and :mod:`hooks.telemetry.drain_metrics` record the values, and
 :mod:`hooks.telemetry.definitions` names the metrics.
-
-prometheus_client's own Histogram is not used, for two reasons. It cannot be dropped from a scrape
-together with the other series of a deleted NodePool, and it also exports its creation time.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import Mapping
-from itertools import accumulate
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TypeAlias
 
-from prometheus_client.metrics_core import (
-    CounterMetricFamily,
-    GaugeMetricFamily,
-    HistogramMetricFamily,
-)
+from prometheus_client import Counter, Histogram, disable_created_metrics
+from prometheus_client.metrics_core import GaugeMetricFamily
 from prometheus_client.metrics_core import Metric as Family
+from typing_extensions import override
 
 from hooks.telemetry import definitions
 
 Labels: TypeAlias = tuple[str, ...]
+
+# Otherwise each counter and histogram would export an additional `_created` series.
+disable_created_metrics()  # type: ignore[no-untyped-call]
 
 
 def gauge_of(metric: definitions.Metric, values: Mapping[Labels, float]) -> Family:
@@ -34,39 +30,29 @@ def gauge_of(metric: definitions.Metric, values: Mapping[Labels, float]) -> Fami
     return family
 
 
-def counter_of(metric: definitions.Metric, values: Mapping[Labels, int]) -> Family:
-    """Return a Prometheus counter family with one series for each combination of label values."""
-    family = CounterMetricFamily(metric.name, metric.help_text, labels=metric.labels)
-    for labels, value in sorted(values.items()):
-        family.add_metric(labels, value)
-    return family
+def new_counter(metric: definitions.Metric) -> Counter:
+    """Return a new counter that belongs to no registry."""
+    return Counter(metric.name, metric.help_text, metric.labels, registry=None)
 
 
-def histogram_of(metric: definitions.Metric, values: dict[Labels, Distribution]) -> Family:
-    """Return a Prometheus histogram family with one series for each combination of label values."""
-    family = HistogramMetricFamily(metric.name, metric.help_text, labels=metric.labels)
-    for labels, distribution in sorted(values.items(), key=lambda entry: entry[0]):
-        family.add_metric(labels, distribution.buckets(), distribution.total)
-    return family
+def new_histogram(metric: definitions.Metric, bounds: Sequence[float]) -> Histogram:
+    """Return a new histogram that belongs to no registry. ``bounds`` are the buckets' upper bounds."""
+    return _DecimalHistogram(
+        metric.name, metric.help_text, metric.labels, registry=None, buckets=bounds
+    )
 
 
-class Distribution:
-    """The bucket counts and the sum of one histogram series.
+class _DecimalHistogram(Histogram):
+    """A histogram whose ``le`` labels have no exponent.
 
-    ``bounds`` are the inclusive upper bounds of the buckets, in ascending order.
+    prometheus_client writes ``1.048576e+06`` where the released label is ``1048576.0``. Prometheus 2 compares
+    labels as text, so the two would be different series.
     """
 
-    def __init__(self, bounds: tuple[float, ...]) -> None:
-        self._labels = [*(repr(float(bound)) for bound in bounds), "+Inf"]
-        self._bounds = bounds
-        self._counts = [0] * len(self._labels)
-        self.total = 0.0
-
-    def observe(self, value: float) -> None:
-        """Count a value in its histogram bucket, and add the value to the sum."""
-        self._counts[bisect_left(self._bounds, value)] += 1
-        self.total += value
-
-    def buckets(self) -> list[tuple[str, float]]:
-        """Return each bucket's ``le`` label and cumulative count, ending with the ``+Inf`` bucket."""
-        return list(zip(self._labels, map(float, accumulate(self._counts)), strict=True))
+    @override
+    def collect(self) -> Iterable[Family]:
+        for family in super().collect():
+            for sample in family.samples:
+                if sample.labels.get("le", "+Inf") != "+Inf":
+                    sample.labels["le"] = str(float(sample.labels["le"]))
+            yield family

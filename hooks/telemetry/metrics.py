@@ -11,7 +11,7 @@ completed rotation, is counted only once.
 from __future__ import annotations
 
 import time
-from collections import Counter, defaultdict, deque
+from collections import deque
 from collections.abc import Callable, Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
@@ -30,7 +30,7 @@ from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from hooks.telemetry import definitions
-from hooks.telemetry.families import Distribution, Labels, counter_of, gauge_of, histogram_of
+from hooks.telemetry.families import Labels, gauge_of, new_counter, new_histogram
 from hooks.telemetry.gauges import gauge_values_of, halt_labels_of
 
 POOL_METRICS_TTL: Final = 600.0
@@ -42,6 +42,7 @@ BYTE_BOUNDS: Final = tuple(1024.0 * 4**step for step in range(9))
 """The histogram buckets for the size of a hook request, from 1 KiB to 64 MiB."""
 _REMEMBERED_LAST_CHANCES: Final = 100
 """How many NodeClaims of a NodePool are remembered as counted. This is more than can rotate at once."""
+_OUTCOMES: Final = (EXPIRED, FAILURE, SUCCESS)
 _PRE_PULL_OUTCOMES: Final = {
     names.PRE_PULL_COMPLETED: SUCCESS,
     names.PRE_PULL_FAILED: FAILURE,
@@ -51,8 +52,8 @@ CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 
 
 @dataclass(slots=True)
-class _PoolMetrics:
-    """The metrics of one NodePool: counters since its first sync, and gauges from its latest sync.
+class _PoolState:
+    """What the latest sync of one NodePool has reported, from which a scrape computes the gauges.
 
     ``heard`` is the monotonic time, in seconds, of Metacontroller's latest sync request for the NodePool.
     """
@@ -60,40 +61,76 @@ class _PoolMetrics:
     heard: float
     figures: PoolGauges = field(default_factory=PoolGauges)
     reason: Reason | None = None
-    completed: Counter[str] = field(default_factory=Counter)
-    fallbacks: int = 0
-    failed_verifications: int = 0
-    last_chances: int = 0
-    missed_windows: Counter[bool] = field(default_factory=Counter)
-    """The number of missed windows, by whether the window was the node's last one."""
-    pre_pulls: Counter[str] = field(default_factory=Counter)
     last_chance_uids: deque[str] = field(
         default_factory=lambda: deque(maxlen=_REMEMBERED_LAST_CHANCES)
     )
-    durations: dict[str, Distribution] = field(
-        default_factory=lambda: {phase: Distribution(PHASE_BOUNDS) for phase in (SURGE_WAIT, DRAIN)}
-    )
+    """The NodeClaims whose drain on their last chance has been counted."""
 
-    def add(self, event: EmitEvent) -> None:
+
+class _RotationMetrics:
+    """The counters and the histogram that have series for each NodePool."""
+
+    def __init__(self) -> None:
+        self._completed = new_counter(definitions.COMPLETED)
+        self._fallbacks = new_counter(definitions.FALLBACKS)
+        self._failed_verifications = new_counter(definitions.FAILED_VERIFICATIONS)
+        self._last_chances = new_counter(definitions.LAST_CHANCE_DRAINS)
+        self._missed_windows = new_counter(definitions.WINDOWS_MISSED)
+        self._pre_pulls = new_counter(definitions.PRE_PULLS)
+        self._durations = new_histogram(definitions.DURATION, PHASE_BOUNDS)
+        self._all = (
+            self._completed,
+            self._fallbacks,
+            self._failed_verifications,
+            self._last_chances,
+            self._missed_windows,
+            self._pre_pulls,
+            self._durations,
+        )
+
+    def add_pool(self, pool: str) -> None:
+        """Export a NodePool's series from zero, because Prometheus would miss their first increase."""
+        for outcome in _OUTCOMES:
+            self._completed.labels(pool, outcome)
+        self._fallbacks.labels(pool)
+        self._failed_verifications.labels(pool)
+        self._last_chances.labels(pool)
+        for is_last in ("false", "true"):
+            self._missed_windows.labels(pool, is_last)
+        for phase in (DRAIN, SURGE_WAIT):
+            self._durations.labels(pool, phase)
+
+    def add_pre_pull(self, pool: str) -> None:
+        """Export the series of the pre-pull from zero, for a NodePool that uses the pre-pull."""
+        for outcome in _PRE_PULL_OUTCOMES.values():
+            self._pre_pulls.labels(pool, outcome)
+
+    def remove_pool(self, pool: str) -> None:
+        for metric in self._all:
+            metric.remove_by_labels({"nodepool": pool})
+
+    def count_event(self, pool: str, event: EmitEvent) -> None:
         if event.reason == names.WINDOW_MISSED:
-            self.missed_windows[event.outcome == LAST_WINDOW] += 1
+            is_last = "true" if event.outcome == LAST_WINDOW else "false"
+            self._missed_windows.labels(pool, is_last).inc()
         elif event.outcome == FALLBACK:
-            self.fallbacks += 1
-        elif event.outcome:
-            self.completed[event.outcome] += 1
+            self._fallbacks.labels(pool).inc()
+        elif event.outcome in _OUTCOMES:
+            self._completed.labels(pool, event.outcome).inc()
         if event.reason == names.VERIFICATION_HAS_FAILED:
-            self.failed_verifications += 1
+            self._failed_verifications.labels(pool).inc()
         if event.reason in _PRE_PULL_OUTCOMES:
-            self.pre_pulls[_PRE_PULL_OUTCOMES[event.reason]] += 1
+            self.add_pre_pull(pool)
+            self._pre_pulls.labels(pool, _PRE_PULL_OUTCOMES[event.reason]).inc()
         for phase, duration in event.durations:
-            self.durations[phase].observe(duration.total_seconds())
+            self._durations.labels(pool, phase).observe(duration.total_seconds())
 
-    def add_last_chance(self, claim_uid: str) -> None:
-        """Count the drain of a NodeClaim on its last chance, unless it has been counted already."""
-        # A repeated delete emits a new Event if the Pods at risk have changed in the meantime.
-        if claim_uid not in self.last_chance_uids:
-            self.last_chance_uids.append(claim_uid)
-            self.last_chances += 1
+    def count_last_chance(self, pool: str) -> None:
+        self._last_chances.labels(pool).inc()
+
+    def collect(self) -> Iterator[Family]:
+        for metric in self._all:
+            yield from metric.collect()
 
 
 class Metrics(Collector):
@@ -105,11 +142,13 @@ class Metrics(Collector):
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
+        # The lock keeps a sync from adding to the series of a NodePool while they are being dropped.
         self._lock = Lock()
-        self._pools: dict[str, _PoolMetrics] = {}
-        self._hook_durations = defaultdict[Labels, Distribution](lambda: Distribution(HOOK_BOUNDS))
-        self._hook_bytes = defaultdict[Labels, Distribution](lambda: Distribution(BYTE_BOUNDS))
-        self._calls: Counter[Labels] = Counter()
+        self._pools: dict[str, _PoolState] = {}
+        self._rotations = _RotationMetrics()
+        self._hook_durations = new_histogram(definitions.HOOK_DURATION, HOOK_BOUNDS)
+        self._hook_bytes = new_histogram(definitions.HOOK_BYTES, BYTE_BOUNDS)
+        self._calls = new_counter(definitions.API_CALLS)
         self._registry = CollectorRegistry()
         self._registry.register(self)
 
@@ -134,8 +173,11 @@ class Metrics(Collector):
         ``reason`` is the code that explains what the sync did or waited for. It becomes a metric label.
         """
         with self._lock:
-            pool_metrics = self._touch_pool(pool)
-            pool_metrics.figures, pool_metrics.reason = figures, reason
+            state = self._touch_pool(pool)
+            state.figures = figures
+            state.reason = reason
+            if figures.pre_pull:
+                self._rotations.add_pre_pull(pool)
 
     def count(self, pool: str, decision: Decision, counted: AbstractSet[str]) -> None:
         """Add the rotation outcomes and durations that a sync's new Events report to a NodePool's metrics.
@@ -150,41 +192,45 @@ class Metrics(Collector):
         # counts, because two replicas can each create some of them.
         forced = next((event for event in events if event.reason == names.LAST_CHANCE_TAKEN), None)
         with self._lock:
-            pool_metrics = self._touch_pool(pool)
+            state = self._touch_pool(pool)
             for event in events:
                 if event.name in counted:
-                    pool_metrics.add(event)
-            if forced is not None and forced.name in counted:
-                pool_metrics.add_last_chance(forced.regarding_uid)
+                    self._rotations.count_event(pool, event)
+            if forced is None or forced.name not in counted:
+                return
+            # A repeated delete emits a new Event if the Pods at risk have changed in the meantime.
+            if forced.regarding_uid not in state.last_chance_uids:
+                state.last_chance_uids.append(forced.regarding_uid)
+                self._rotations.count_last_chance(pool)
 
     def observe_hook_call(self, hook: str, status: int, seconds: float, size: int | None) -> None:
         """Record the duration and the request size of a hook call.
 
         ``size`` is in bytes, and is None if the request body was not read.
         """
-        with self._lock:
-            self._hook_durations[hook, str(status)].observe(seconds)
-            if size is not None:
-                self._hook_bytes[hook,].observe(size)
+        self._hook_durations.labels(hook, status).observe(seconds)
+        if size is not None:
+            self._hook_bytes.labels(hook).observe(size)
 
     def count_api_call(self, verb: str, resource: str, result: str) -> None:
         """Count one finished call to the API server."""
-        with self._lock:
-            self._calls[verb, resource, result] += 1
+        self._calls.labels(verb, resource, result).inc()
 
-    def _touch_pool(self, pool: str) -> _PoolMetrics:
+    def _touch_pool(self, pool: str) -> _PoolState:
         now = self._clock()
         if pool not in self._pools:
             self._drop_expired_pools(now)
-            self._pools[pool] = _PoolMetrics(now)
-        pool_metrics = self._pools[pool]
-        pool_metrics.heard = now
-        return pool_metrics
+            self._pools[pool] = _PoolState(now)
+            self._rotations.add_pool(pool)
+        state = self._pools[pool]
+        state.heard = now
+        return state
 
     def _drop_expired_pools(self, now: float) -> None:
-        self._pools = {
-            name: pool for name, pool in self._pools.items() if now - pool.heard < POOL_METRICS_TTL
-        }
+        for pool, state in list(self._pools.items()):
+            if now - state.heard >= POOL_METRICS_TTL:
+                del self._pools[pool]
+                self._rotations.remove_pool(pool)
 
     # --- Exporting metrics. ---
 
@@ -197,17 +243,14 @@ class Metrics(Collector):
         """Yield the NodePool, hook request and API call metrics for a Prometheus scrape."""
         with self._lock:
             self._drop_expired_pools(self._clock())
-            families = [
-                *_gauge_families(self._pools),
-                *_rotation_families(self._pools),
-                histogram_of(definitions.HOOK_DURATION, self._hook_durations),
-                histogram_of(definitions.HOOK_BYTES, self._hook_bytes),
-                counter_of(definitions.API_CALLS, self._calls),
-            ]
+            families = [*_gauge_families(self._pools), *self._rotations.collect()]
         yield from families
+        yield from self._hook_durations.collect()
+        yield from self._hook_bytes.collect()
+        yield from self._calls.collect()
 
 
-def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
+def _gauge_families(pools: dict[str, _PoolState]) -> Iterator[Family]:
     reasons = {name: pool.reason for name, pool in pools.items() if pool.reason is not None}
     values = {name: gauge_values_of(pools[name].figures) for name in reasons}
     for metric in definitions.POOL_GAUGES:
@@ -219,43 +262,3 @@ def _gauge_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
     }
     yield gauge_of(definitions.HALT_INFO, halts)
     yield gauge_of(definitions.REASON, {(name, reasons[name].value): 1.0 for name in reasons})
-
-
-def _rotation_families(pools: dict[str, _PoolMetrics]) -> Iterator[Family]:
-    # Export every series from zero, because Prometheus would otherwise not see its first increase.
-    outcomes = (SUCCESS, FAILURE, EXPIRED)
-    completed: dict[Labels, int] = {
-        (name, outcome): pool.completed[outcome]
-        for name, pool in pools.items()
-        for outcome in outcomes
-    }
-    yield counter_of(definitions.COMPLETED, completed)
-    yield counter_of(
-        definitions.FALLBACKS, {(name,): pool.fallbacks for name, pool in pools.items()}
-    )
-    yield counter_of(
-        definitions.FAILED_VERIFICATIONS,
-        {(name,): pool.failed_verifications for name, pool in pools.items()},
-    )
-    yield counter_of(
-        definitions.LAST_CHANCE_DRAINS, {(name,): pool.last_chances for name, pool in pools.items()}
-    )
-    missed: dict[Labels, int] = {
-        (name, str(last).lower()): pool.missed_windows[last]
-        for name, pool in pools.items()
-        for last in (False, True)
-    }
-    yield counter_of(definitions.WINDOWS_MISSED, missed)
-    pre_pulls: dict[Labels, int] = {
-        (name, outcome): pool.pre_pulls[outcome]
-        for name, pool in pools.items()
-        if pool.figures.pre_pull or pool.pre_pulls
-        for outcome in _PRE_PULL_OUTCOMES.values()
-    }
-    yield counter_of(definitions.PRE_PULLS, pre_pulls)
-    durations: dict[Labels, Distribution] = {
-        (name, phase): distribution
-        for name, pool in pools.items()
-        for phase, distribution in pool.durations.items()
-    }
-    yield histogram_of(definitions.DURATION, durations)

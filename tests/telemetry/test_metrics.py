@@ -132,6 +132,14 @@ def test_nothing_but_that_is_exported() -> None:
     assert sampled <= known | histograms
 
 
+def test_the_labels_of_large_buckets_have_no_exponent() -> None:
+    buckets = samples(busy(), "noderotation_hook_request_bytes_bucket")
+    assert [bound for _, bound in buckets] == [
+        *("1024.0", "4096.0", "16384.0", "65536.0", "262144.0", "1048576.0"),
+        *("4194304.0", "16777216.0", "67108864.0", "+Inf"),
+    ]
+
+
 def test_each_gauge_has_its_figure() -> None:
     assert {metric.name: value for metric, value in gauge_values_of(WHOLE).items()} == {
         "noderotation_candidates": 3,
