@@ -8,8 +8,7 @@ thread. A connection passes through the modules in this order:
 - :mod:`hooks.server.handshakes` performs TLS handshakes, using :mod:`hooks.server.certificates`.
 - :mod:`hooks.server.worker` reads requests in the event loop.
 - :mod:`hooks.server.incoming` detects when a request is complete.
-- :mod:`hooks.server.threads` runs the application on complete requests.
-- :mod:`hooks.server.background` runs the jobs that remain after a response has been sent.
+- :mod:`hooks.server.threads` runs the application on complete requests, and the jobs that remain afterwards.
 - :mod:`hooks.server.lingering` closes connections without losing the response.
 - :mod:`hooks.server.limits` selects the connections to close when there are too many.
 """

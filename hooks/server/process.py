@@ -6,7 +6,6 @@ restarts the worker for being slow. :mod:`hooks.wiring` builds the application t
 
 from __future__ import annotations
 
-import gc
 import math
 from collections.abc import Callable
 from typing import Final
@@ -115,7 +114,4 @@ def run(
     have already arrived. Raise ListenError if an address cannot be used.
     """
     configure_libraries()
-    # A garbage collection writes to each object that it scans, so the worker would get its own copy of the
-    # memory that it shares with the master process.
-    gc.freeze()
     _Server(settings, load, certificates).run()

@@ -7,13 +7,14 @@ read the response. :mod:`hooks.server.worker` receives the requests.
 
 from __future__ import annotations
 
-import gc
 import socket
 import ssl
 import sys
 from collections.abc import Callable, Iterable
+from concurrent.futures import Future, ThreadPoolExecutor
 from errno import EPIPE
 from functools import partial
+from threading import BoundedSemaphore
 from typing import Any, Final, Protocol
 
 from gunicorn.http import Request, RequestParser
@@ -22,18 +23,21 @@ from gunicorn.workers.gthread import TConn, ThreadWorker
 from typing_extensions import override
 
 from hooks.app.routes import ARRIVAL_TIME_KEY, BACKGROUND_RUNNER_KEY
-from hooks.server.background import BackgroundTasks
 from hooks.server.error_responses import build_error_response
 from hooks.server.reading import PARSER_READ_BYTES, BufferedRequest
 
 WRITE_TIME: Final = 10.0
 """The seconds that one write of a response may wait for the client before the connection is dropped."""
+MAX_BACKGROUND_JOBS: Final = 10_000
+"""The most background jobs that may be unfinished. Further jobs are dropped with a warning in the log."""
 
 
 class BufferedThreadWorker(ThreadWorker):
     """A gunicorn threaded worker whose threads read requests from memory instead of from the socket."""
 
-    background: BackgroundTasks
+    _background: ThreadPoolExecutor
+    _background_slots: BoundedSemaphore
+    """Limits the number of background jobs, because the executor's queue has no limit."""
     _in_flight: dict[object, tuple[RequestParser, BufferedRequest]]
     """The parser and the buffer of each request that is queued or being handled, keyed by its socket."""
 
@@ -41,11 +45,8 @@ class BufferedThreadWorker(ThreadWorker):
     def load_wsgi(self) -> None:
         """Load the WSGI application, and wrap it so that it receives the arrival time of each request."""
         super().load_wsgi()
-        # Exclude the objects loaded so far from garbage collection. They live as long as the process,
-        # and a full collection that scans them stops all threads for 0.1 s.
-        gc.collect()
-        gc.freeze()
-        self.background = BackgroundTasks(self.log)
+        self._background = ThreadPoolExecutor(1, "background")
+        self._background_slots = BoundedSemaphore(MAX_BACKGROUND_JOBS)
         self._in_flight = {}
         self.wsgi = partial(self._call_app, self.wsgi)
 
@@ -58,7 +59,6 @@ class BufferedThreadWorker(ThreadWorker):
         # Without this flag, gunicorn would wait for the client and read from the socket.
         conn.initialized = True
         self._in_flight[conn.sock] = parser, request
-        self.background.note_request()
         super().enqueue_req(conn)
 
     def unread(self) -> int:
@@ -85,17 +85,36 @@ class BufferedThreadWorker(ThreadWorker):
     ) -> Iterable[bytes]:
         """Add details about the request to ``environ``, then call the WSGI application and return its result.
 
-        The details are the request's arrival time, its URL scheme, and a queue for jobs to run after the
-        response is sent.
+        The details are the request's arrival time, its URL scheme, and a function that runs a job in the
+        background.
         """
         peer = environ["gunicorn.socket"]
         environ[ARRIVAL_TIME_KEY] = self._in_flight[peer][1].arrival
-        environ[BACKGROUND_RUNNER_KEY] = self.background
+        environ[BACKGROUND_RUNNER_KEY] = self._run_in_background
         # Derive the scheme from the socket. gunicorn has one scheme for all listeners, and would let a
         # local client override it with a header.
         environ["wsgi.url_scheme"] = "https" if isinstance(peer, ssl.SSLSocket) else "http"
         environ["wsgi.input"] = Body(environ["wsgi.input"])
         return app(environ, start_response)
+
+    def _run_in_background(self, job: Callable[[], None]) -> None:
+        """Queue a job for the background thread and return at once. Queued jobs still run at shutdown.
+
+        A job on the request's own thread would delay the client's next request. A keep-alive client, such as
+        Go's, reuses its most recent connection, and the server reads from that connection again only after
+        the thread of the previous request has finished.
+        """
+        if not self._background_slots.acquire(blocking=False):
+            self.log.warning(
+                "Dropped a background job, such as creating an Event, because the job queue is full."
+            )
+            return
+        self._background.submit(job).add_done_callback(self._finish_background_job)
+
+    def _finish_background_job(self, job: Future[None]) -> None:
+        self._background_slots.release()
+        if error := job.exception():
+            self.log.error("A background job failed after the response was sent.", exc_info=error)
 
     @override
     def handle_request(self, req: Request, conn: TConn) -> bool:

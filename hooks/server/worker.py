@@ -301,8 +301,6 @@ class WholeRequestWorker(BufferedThreadWorker):
         super().set_accept_enabled(enabled)
         if enabled or self.alive:
             return
-        # To exit sooner, run the queued background jobs without the usual pause between them.
-        self.background.stop_pausing()
         # Accept the connections that are already in the listen backlog, then close the listener. An open
         # listener would keep collecting connections, which would be reset when the process exits.
         for listener in self.sockets:

@@ -8,12 +8,11 @@ and requires no CRDs. It only needs an API server that responds.
 from __future__ import annotations
 
 import atexit
-import gc
 import os
 import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Any, Final, TypeVar
+from typing import Any, TypeVar
 
 import click
 
@@ -32,11 +31,6 @@ from hooks.wiring import build_eviction_app, build_hook_app, prepare_cluster, re
 from noderotation.console import InputError
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-WEBHOOK_GC_THRESHOLD: Final = 5000
-"""The number of new objects after which the eviction webhook collects garbage.
-
-With Python's default, the objects that one eviction reads can start a collection, which stops all threads.
-"""
 
 
 def setting_flags(command: Command) -> Command:
@@ -98,7 +92,6 @@ def command(only: str | None, **flag_values: str | None) -> None:
         if server is None or certificates is None:
             threading.Thread(target=resume_rotations, args=[connection], daemon=True).start()
             return build_hook_app(settings, connection, at_exit=atexit.register)
-        gc.set_threshold(WEBHOOK_GC_THRESHOLD)
         return build_eviction_app(settings, connection, not_after=certificates.not_after)
 
     try:

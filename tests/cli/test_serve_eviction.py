@@ -24,7 +24,7 @@ from click.testing import CliRunner, Result
 import hooks
 from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
-from tests.cluster.standin import Reply, StandIn, status_of
+from tests.cluster.standin import StandIn, status_of
 from tests.e2e.processes import free_ports
 from tests.server.times import wait_until
 from tests.server.tls_files import HOST, client, issued
@@ -204,30 +204,6 @@ def test_the_webhook_answers_over_tls_and_the_rest_in_plain(
         assert served.process.returncode == 0
     lines = [json.loads(line) for line in log.splitlines()]
     assert [line for line in lines if line["level"] == "error"] == []
-
-
-def test_reading_a_large_pod_does_not_start_a_garbage_collection(
-    server: StandIn, environ: dict[str, str], tmp_path: Path
-) -> None:
-    review, reviews, phases = recorded("drain"), 20, tmp_path / "phases"
-    name, namespace = review["request"]["name"], review["request"]["namespace"]
-    fields: dict[str, object] = {f"f:{number}": {} for number in range(1000)}
-    meta = {"name": name, "namespace": namespace, "managedFields": [{"fieldsV1": fields}]}
-    pod = Reply(200, {"kind": "Pod", "metadata": {**meta, "uid": "large"}})
-    server.rules.append(lambda seen: pod if seen.path.endswith(f"/pods/{name}") else None)
-    prelude = (
-        f"import gc; file = open({str(phases)!r}, 'a', buffering=1);"
-        "gc.callbacks.append(lambda phase, _: file.write(phase + '\\n'));"
-    )
-    with running(environ, prelude) as served:
-        before = phases.read_text().count("start")
-        for _ in range(reviews):
-            assert served.review(json.dumps(review).encode())[0] == 200
-        collections = phases.read_text().count("start") - before
-    assert sum(seen.path.endswith(f"/pods/{name}") for seen in server.seen) == reviews
-    assert before > 0
-    # The objects that the first request leaves behind can start one.
-    assert collections <= 1
 
 
 def shown(port: int) -> bytes | None:
