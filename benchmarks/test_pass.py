@@ -83,8 +83,8 @@ class HistoryInMemory(HistoryApi):
         return None, {}
 
     @override
-    def write_inventory(self, old: NodeInventory | None, meta: Json, new: NodeInventory) -> Json:
-        self.written.append(len(new.nodes))
+    def write_inventory(self, inventory: NodeInventory, meta: Json) -> Json:
+        self.written.append(len(inventory.nodes))
         return meta
 
     @override

@@ -51,7 +51,6 @@ UNPROCESSABLE: Final = 422
 OK: Final = range(200, 300)
 JSON: Final = "application/json"
 JSON_PATCH: Final = "application/json-patch+json"
-MERGE_PATCH: Final = "application/merge-patch+json"
 NO_QUERY: Mapping[str, str] = MappingProxyType({})
 
 
@@ -161,10 +160,6 @@ class Connection:
                 f"the object {path} has changed: {failed['path']} is not {failed['value']!r}",
                 current,
             ) from refused
-
-    def merge(self, path: str, patch: Json) -> Json:
-        """Apply a JSON merge patch and return the object. Raise Conflict if its resourceVersion is old."""
-        return self._call("PATCH", path, body=patch, content_type=MERGE_PATCH)
 
     def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
         """Delete the object at an API path, provided that its UID and optional resourceVersion match.

@@ -11,8 +11,8 @@ from typing import Final, TypeVar
 from hooks import names
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import AlreadyExists, Conflict, NotFound
-from hooks.cluster.inventory_changes import inventory_patch, replay_changes
 from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.patches import patch_between
 from hooks.cluster.resources import NODEINVENTORIES, ROTATIONRECORDS, Resource
 from hooks.cluster.responses import Json
 from hooks.history.manifests import inventory_manifest, record_manifest
@@ -42,15 +42,16 @@ class HistoryApi:
     ) -> tuple[NodeInventory | None, Json]:
         """Return a NodePool's inventory and its metadata, or None and ``{}`` if it does not exist.
 
-        If an earlier version is ``known``, with the metadata ``meta``, try to read only the changes.
+        An inventory lists every node. If a version is already ``known``, with the metadata ``meta``, read
+        the whole inventory only if its resourceVersion has changed.
         """
         path = NODEINVENTORIES.object_path(pool)
         try:
             if known is not None:
                 with self.connection.count("get", NODEINVENTORIES):
                     current = self._brief.get(path)["metadata"]
-                if inventory := replay_changes(known, meta, current):
-                    return inventory, current
+                if current["resourceVersion"] == meta["resourceVersion"]:
+                    return known, current
             with self.connection.count("get", NODEINVENTORIES):
                 found = self.connection.get(path)
         except NotFound:
@@ -58,18 +59,23 @@ class HistoryApi:
         inventory = parse_api_object(parse_node_inventory, f"NodeInventory {pool}", found)
         return inventory, found["metadata"]
 
-    def write_inventory(self, old: NodeInventory | None, meta: Json, new: NodeInventory) -> Json:
-        """Change the inventory from ``old`` to ``new``, and return its new metadata.
+    def write_inventory(self, inventory: NodeInventory, meta: Json) -> Json:
+        """Store an inventory in place of the one with the metadata ``meta``, and return its new metadata.
 
-        Raise Conflict or NotFound if the stored inventory no longer has the resourceVersion in ``meta``.
+        If ``meta`` is empty, create the inventory. Raise Conflict or NotFound if the stored inventory no
+        longer has the resourceVersion in ``meta``.
         """
-        if old is None:
-            path, body = NODEINVENTORIES.collection_path(), inventory_manifest(new)
+        manifest = inventory_manifest(inventory)
+        if not meta:
+            path = NODEINVENTORIES.collection_path()
             with self.connection.count("create", NODEINVENTORIES):
-                return dict(self._brief.create(path, body)["metadata"])
-        path, body = NODEINVENTORIES.object_path(new.node_pool), inventory_patch(old, meta, new)
+                return dict(self._brief.create(path, manifest)["metadata"])
+        # The patch sets the whole spec, because its starting point has none.
+        wanted = {"metadata": _without_change_annotations(meta), "spec": manifest["spec"]}
+        operations = patch_between({"metadata": meta}, wanted)
+        path = NODEINVENTORIES.object_path(inventory.node_pool)
         with self.connection.count("patch", NODEINVENTORIES):
-            return dict(self._brief.merge(path, body)["metadata"])
+            return dict(self._brief.patch(path, operations)["metadata"])
 
     def delete_inventory(self, pool: str, meta: Json) -> None:
         """Delete an inventory, unless it has changed since ``meta`` was read."""
@@ -106,6 +112,21 @@ class HistoryApi:
         path = kind.object_path(name)
         with suppress(NotFound, Conflict), self.connection.count("delete", kind):
             self.connection.delete(path, uid=uid, resource_version=version)
+
+
+def _without_change_annotations(meta: Json) -> Json:
+    """Return the metadata of an inventory without the annotations in which release 0.4.0 lists changes.
+
+    A replica of that release reads the whole inventory if it finds no annotation for a change.
+    """
+    if not meta.get("annotations"):
+        return meta
+    kept = {
+        key: value
+        for key, value in meta["annotations"].items()
+        if not key.startswith(names.INVENTORY_CHANGE)
+    }
+    return {**meta, "annotations": kept}
 
 
 def _stored_record(meta: Json) -> StoredRecord | None:

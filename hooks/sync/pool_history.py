@@ -77,9 +77,7 @@ class PoolHistory:
             # If the write fails, the stored inventory is unknown.
             self._must_read = True
             try:
-                self.metadata = clients.history.write_inventory(
-                    ledger.stored, self.metadata, inventory
-                )
+                self.metadata = clients.history.write_inventory(inventory, self.metadata)
             except (Conflict, NotFound):
                 if not attempts_left:
                     raise

@@ -55,7 +55,7 @@ def test_every_request_impersonates(
         list(connection.accepting("*/*").items("/a"))
         connection.create("/a", {})
         connection.patch("/a", [])
-        connection.merge("/a", {})
+        connection.patch("/a", [])
         connection.delete("/a", uid="u")
         DryRunClient(connection).text("/a")
         DryRunClient(connection).update("/a", {})

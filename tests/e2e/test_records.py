@@ -104,7 +104,8 @@ def test_the_records_match_the_observer(
 
 
 @pytest.mark.usefixtures("installation")
-def test_a_change_to_one_node_transfers_only_that_change(plane: ControlPlane) -> None:
+def test_an_inventory_is_replaced_whole_and_read_only_after_a_change(plane: ControlPlane) -> None:
     with closing(connect(find_access(str(plane.kubeconfig)))) as connection:
         transfers.check_responses_with_only_metadata(connection)
-        transfers.check_that_only_changes_are_transferred(connection)
+        transfers.check_that_only_a_changed_inventory_is_read(connection)
+        transfers.check_that_change_annotations_are_removed(connection)

@@ -35,8 +35,8 @@ class HistoryStage(FaultyStage):
         self.refused: dict[str, tuple[int, str]] = {}
         """The status and message with which the API server responds to each call for a resource."""
         self.calls: list[tuple[str, str]] = []
-        self.inventory_bodies: list[bytes] = []
-        """The body of each request and response that concerns a NodeInventory."""
+        self.inventory_responses: list[bytes] = []
+        """The body of each response that concerns a NodeInventory."""
         self._down_since: datetime | None = None
 
     def go_down(self) -> None:
@@ -80,7 +80,7 @@ class HistoryStage(FaultyStage):
                 return transport.Response(status, {}, body.encode())
         response = super().call_api(request)
         if "/nodeinventories" in request.url:
-            self.inventory_bodies += [request.payload or b"", response.body]
+            self.inventory_responses.append(response.body)
         return response
 
     def records(self, pool: str = "") -> list[Object]:

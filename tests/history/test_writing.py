@@ -71,18 +71,20 @@ def test_a_rotation_is_recorded_and_the_idle_replicas_then_make_no_call() -> Non
         assert {gap.cause for gap in stage.gaps("api")} <= {model.NOT_RECORDING}
 
 
-def test_no_replica_transfers_the_entry_of_a_node_that_has_not_changed() -> None:
+def test_a_replica_that_gets_all_syncs_does_not_read_its_inventory_again() -> None:
     with governed(Shape(stateful=0, stateless=3)) as (stage, driver):
         rotated, deleted, unchanged = driver.originals
+        stage.restart(gracefully=True)
+        stage.replicas[1] = stage.replicas[0]
         stage.pause(600)
-        assert any(unchanged.encode() in body for body in stage.inventory_bodies)
-        stage.inventory_bodies.clear()
+        assert any(unchanged.encode() in body for body in stage.inventory_responses)
+        stage.inventory_responses.clear()
         driver.ask_for(rotated)
         driver.finish([rotated])
         stage.api.delete("NodeClaim", deleted)
         stage.pause(300)
         assert outcomes(stage) == ["Rotated", "Deleted"]
-        assert not any(unchanged.encode() in body for body in stage.inventory_bodies)
+        assert not any(unchanged.encode() in body for body in stage.inventory_responses)
 
 
 def test_a_timeout_a_freeze_and_the_success_each_have_a_record() -> None:

@@ -12,9 +12,9 @@ from typing_extensions import override
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Conflict, Refused, Unavailable
 from hooks.cluster.history import HistoryApi
-from hooks.cluster.inventory_changes import KEPT_CHANGES
 from hooks.cluster.resources import NODEINVENTORIES
 from hooks.cluster.transport import Request, Response
+from hooks.history.manifests import inventory_manifest
 from hooks.history.model import NodeInventory, TrackedNode
 
 NOW: Final = datetime(2026, 3, 1, tzinfo=UTC)
@@ -27,7 +27,7 @@ class _Measured(Connection):
     @override
     def send(self, request: Request) -> Response:
         response = Connection.send(self, request)
-        self.sizes.extend((len(request.payload or b""), len(response.body)))
+        self.sizes.append(len(response.body))
         return response
 
 
@@ -37,37 +37,56 @@ def inventory_of(pool: str, numbers: range) -> NodeInventory:
     return NodeInventory(pool, NOW, nodes=nodes)
 
 
-def check_that_only_changes_are_transferred(connection: Connection) -> None:
-    """Let one replica replace nodes among 1,000, and another run into a conflict after each change."""
+def check_that_only_a_changed_inventory_is_read(connection: Connection) -> None:
+    """Let one replica replace nodes among 1,000, and another run into a conflict afterwards."""
     measured = _Measured(connection.host, connection.http, connection.authorization)
-    api, old = HistoryApi(measured), inventory_of("transfers", range(1000))
-    meta = api.write_inventory(None, {}, old)
-    whole = measured.sizes.pop(0)
-    for first in range(1, KEPT_CHANGES + 3):
-        new = inventory_of("transfers", range(first, first + 1000))
-        new = replace(new, policy="odd" if first % 2 else "")
-        written = api.write_inventory(old, meta, new)
-        with pytest.raises(Conflict):
-            api.write_inventory(old, meta, new)
-        assert api.read_inventory("transfers", old, meta) == (new, written)
-        old, meta = new, written
-    assert max(measured.sizes) < 4000 < whole / 20
-    assert len(meta["annotations"]) == KEPT_CHANGES
-    assert api.read_inventory("transfers", None, {})[0] == old
+    api, first = HistoryApi(measured), inventory_of("transfers", range(1000))
+    first_meta = meta = api.write_inventory(first, {})
+    latest = first
+    for number in range(1, 4):
+        latest = inventory_of("transfers", range(number, number + 1000))
+        latest = replace(latest, policy="even" if number == 2 else "")
+        meta = api.write_inventory(latest, meta)
+        assert api.read_inventory("transfers", latest, meta) == (latest, meta)
+    with pytest.raises(Conflict):
+        api.write_inventory(first, first_meta)
+    assert max(measured.sizes) < 4000
+    assert api.read_inventory("transfers", first, first_meta) == (latest, meta)
     api.delete_inventory("transfers", meta)
+
+
+def check_that_change_annotations_are_removed(connection: Connection) -> None:
+    """Open and rewrite an inventory with the annotations that release 0.4.0 adds to it."""
+    api, old = HistoryApi(connection), inventory_of("annotated", range(2))
+    manifest = inventory_manifest(old)
+    manifest["metadata"]["annotations"] = {
+        "noderotation.io/change-1": '{"nodes":{"uid-7":null}}',
+        "noderotation.io/change-2": '{"nodes":{"uid-0":null}}',
+        "example.com/owner": "platform",
+    }
+    connection.create(NODEINVENTORIES.collection_path(), manifest)
+    stored, meta = api.read_inventory("annotated", None, {})
+    assert stored == old
+    new = inventory_of("annotated", range(3))
+    written = api.write_inventory(new, meta)
+    # A 0.4.0 replica sees a new generation without an annotation, and so reads the whole inventory.
+    assert written["generation"] == meta["generation"] + 1
+    assert written["annotations"] == {"example.com/owner": "platform"}
+    assert api.read_inventory("annotated", None, {})[0] == new
+    api.delete_inventory("annotated", written)
 
 
 def check_responses_with_only_metadata(connection: Connection) -> None:
     """Ask for the metadata of an object, of a list and of an empty list, also in the wrong form."""
     api, kind = HistoryApi(connection), "PartialObjectMetadata"
-    meta = api.write_inventory(None, {}, inventory_of("brief", range(1)))
+    meta = api.write_inventory(inventory_of("brief", range(1)), {})
     one, many = (
         connection.accepting(f"application/json;as={form};g=meta.k8s.io;v=v1,application/json")
         for form in (kind, f"{kind}List")
     )
     path, collection = NODEINVENTORIES.object_path("brief"), NODEINVENTORIES.collection_path()
     expected = {"kind": kind, "apiVersion": "meta.k8s.io/v1", "metadata": meta}
-    assert one.get(path) == one.merge(path, {}) == expected
+    assert one.get(path) == one.patch(path, []) == expected
     for name, items in (("brief", [expected]), ("absent", None)):
         found = many.get(collection, {"fieldSelector": f"metadata.name={name}"})
         assert (found["kind"], found["items"]) == (f"{kind}List", items)
