@@ -20,7 +20,7 @@ from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.observation import RotationSettings, observe
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
 from hooks.rotation.model.selectors import matches
@@ -112,7 +112,15 @@ def build_check_report(
             Row(finding, governing, pool.name) for finding in inputs.manifest_findings_of(pool.name)
         ]
         claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
-        obs = Observation(now, pool, inputs.policies, claims, suspended=inputs.suspended)
+        obs = observe(
+            now,
+            pool,
+            policies=inputs.policies,
+            claims=claims,
+            nodes=(),
+            pods=(),
+            settings=RotationSettings(suspended=inputs.suspended),
+        )
         drift = drift_outlook_of(obs, disruption, (lives or {}).get(pool.name, ()))
         result.drift.append(drift)
         result.rows += [Row(finding, governing, pool.name) for finding in drift.findings()]

@@ -126,7 +126,7 @@ def drift_outlook_of(
     has_drift, holds = any(claim.drifted for claim in obs.claims), []
     if policy and has_drift:
         holds = [
-            *policy_held_by(policy, now, suspended=obs.suspended),
+            *policy_held_by(policy, now, suspended=obs.settings.suspended),
             *pool_held_by(pool, policy, now),
         ]
     return DriftOutlook(

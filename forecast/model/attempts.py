@@ -12,7 +12,7 @@ from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
-from hooks.rotation.checks.candidate import PoolSituation
+from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import wait_ends_at
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
@@ -64,7 +64,7 @@ class AttemptPredictor:
         from hooks.rotation.checks.guards import cancellation  # noqa: PLC0415 - few plans need it
 
         obs = replace(self._obs, lane_number=rotation.lane.number)
-        situation = PoolSituation(obs, self._policy)
+        situation = Situation(obs, self._policy)
         return not rotation.claim.deleting and cancellation(situation, rotation.claim) is not None
 
     def _continue(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:

@@ -106,12 +106,15 @@ class SimulatedPool:
 
     def situation(self, lane: int) -> Situation:
         """Return the input for the start checks in the given lane."""
-        obs = Observation(
-            self._clock.now,
-            self.pool,
-            self._obs.policies,
-            tuple(self.claims.values()),
-            suspended=self._obs.suspended,
+        # The simulation has no Nodes or placeholder Pods of its own, and those of the input are outdated.
+        obs = replace(
+            self._obs,
+            now=self._clock.now,
+            pool=self.pool,
+            claims=tuple(self.claims.values()),
+            nodes=(),
+            placeholders=(),
+            pre_pull_pods=(),
             lane_number=lane,
         )
         untracked = (node.claim.name for node, own in self.in_progress.items() if own is None)

@@ -18,7 +18,7 @@ from hooks.rotation.checks.budgets import deployment_name
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.observation import Observation, RotationSettings, observe
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError
@@ -90,17 +90,14 @@ class Fleet:
         claims = {claim.name: claim for claim in self.claims_of(pool.name)}
         nodes = (self.nodes.get(claim.node_name) for claim in claims.values())
         own_pods = [pod for pod in self.placeholders.values() if pod.surge_for in claims]
-        return Observation(
-            now=now,
-            pool=pool,
+        return observe(
+            now,
+            pool,
             policies=self.policies,
-            claims=tuple(claims.values()),
-            placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
-            pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
-            nodes=tuple(
-                node for node in nodes if node is not None and (node.marked or node.closed)
-            ),
-            suspended=self.suspended,
+            claims=claims.values(),
+            nodes=[node for node in nodes if node is not None and (node.marked or node.closed)],
+            pods=own_pods,
+            settings=RotationSettings(suspended=self.suspended),
         )
 
     def with_pdbs_for_node(self, node: str) -> Fleet:

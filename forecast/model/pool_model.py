@@ -20,7 +20,7 @@ from forecast.model.verification import CanaryPredictor, Evidence
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Lane
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.observation import Observation, observe
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
@@ -91,7 +91,15 @@ class PoolModel:
     def situation(self, lane: Lane | None = None) -> Situation:
         """Return the input for the start checks in a lane or, for None, without any rotation in progress."""
         if lane is None:
-            obs = Observation(self.now, self._at_rest, suspended=self.obs.suspended)
+            obs = observe(
+                self.now,
+                self._at_rest,
+                policies=(),
+                claims=(),
+                nodes=(),
+                pods=(),
+                settings=self.obs.settings,
+            )
             situation = Situation(obs, self.policy)
         else:
             situation = self.state.situation(lane.number)

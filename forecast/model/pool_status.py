@@ -24,7 +24,7 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import attempt_time_limit, wait_ends_at
 from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
-from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker, load_key
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
@@ -32,6 +32,8 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD
+from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.policy.loads import MAX_KNOWN_LOADS
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
@@ -127,14 +129,15 @@ def pool_status_of(
             for n in nodes
             if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
         }
-        loads = {
-            load_key(n.claim.uid): NodeCheckResult(
-                workloads=n.load.workloads, slow_drain=bool(n.load.held)
-            )
-            for n in nodes
-            if not n.generation
-        }
-        situation = Situation(replace(lane, examined=loads), governed.policy, opted_out=opted_out)
+        situation = Situation(lane, governed.policy, opted_out=opted_out)
+        if situation.plans_ahead:
+            read = {claim.name for claim in situation.contested[:MAX_KNOWN_LOADS]}
+            loads = {
+                n.claim.name: Queued(n.claim, bool(n.load.held), n.load.workloads)
+                for n in nodes
+                if n.claim.name in read
+            }
+            situation = situation.knowing(loads)
         due, _, next_due, waiting = rotation_queue(situation)
         ahead = situation.ahead
         eligible = {claim.name for claim in due} - {

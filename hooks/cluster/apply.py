@@ -1,8 +1,7 @@
 """Sends the writes (patches, deletes and Events) of a NodePool sync to the API server, in order.
 
-Before each delete, this module reads the NodeClaim and all that its guard needs. A patch tests the object's
-resourceVersion, so it can be built from an earlier copy, and is retried after a conflict. But only a live
-read can show that a patch is unnecessary or not allowed.
+Before each write, this module reads the object and all that the write's guard needs. A patch tests the
+resourceVersion that was read, and is computed again after a conflict.
 
 If a precondition of a write fails (for example, the old NodeClaim is gone), the sync skips its remaining
 writes. A write that admission control or RBAC refuses is recorded, and :mod:`hooks.rotation.steps.refusal`
@@ -17,18 +16,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Final, TypeAlias
 
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
 from hooks.cluster.events import EventRecorder
-from hooks.cluster.memory import Key, Patchable, ReadMemory, Subject
+from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
-from hooks.cluster.reader import ApiReader, patchable_claim, patchable_node
+from hooks.cluster.reader import ApiReader
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
+from hooks.protocol.core import parse_node
+from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.checks.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
@@ -84,14 +84,11 @@ def _writing(verb: str, kind: str, name: str) -> Iterator[None]:
 class Applier:
     """Sends the patches, deletes and Events of one NodePool sync."""
 
-    def __init__(
-        self, api: Api, reader: ApiReader, recorder: EventRecorder, memory: ReadMemory | None = None
-    ) -> None:
+    def __init__(self, api: Api, reader: ApiReader, recorder: EventRecorder) -> None:
         # This client has the deadline of the sync, so no API call continues past that deadline.
         self._api = api
         self._reader = reader
         self._recorder = recorder
-        self._memory = memory
         self.refused: list[RefusedWrite] = []
 
     def apply(
@@ -145,37 +142,26 @@ class Applier:
         return None
 
     def _patch_claim(self, write: PatchClaim) -> Reason | None:
-        name, key = write.claim, (Subject.CLAIM, write.claim)
-
-        def plan(
-            pool: Pool | None, claim: Patchable[Claim] | None
-        ) -> tuple[Reason | None, list[Json]]:
-            refusal = claim_guard(
-                write.guard, name, write.uid, pool, claim.value if claim else None
-            )
-            if refusal is not None or claim is None:
-                return refusal or Reason.CLAIM_GONE, []
-            return None, build_patch(claim.json, annotations=dict(write.changes))
-
-        copy = self._recall(key)
+        name = write.claim
+        obj: Json | None = None
         for _ in range(MAX_PATCH_ATTEMPTS):
             pool = self._reader.pool(write.guard.pool)
-            refusal, operations = plan(pool, copy)
+            obj = obj or self._api.get_nodeclaim(name)
+            claim = parse_optional(parse_nodeclaim, f"NodeClaim {name}", obj)
+            refusal = claim_guard(write.guard, name, write.uid, pool, claim)
+            if refusal is not None or obj is None:
+                return refusal or Reason.CLAIM_GONE
+            operations = build_patch(obj, annotations=dict(write.changes))
             if not operations:
-                refusal, operations = plan(
-                    pool, patchable_claim(name, self._api.get_nodeclaim(name))
-                )
-            if not operations:
-                return refusal
+                return None
             try:
                 with _writing("patch", "NodeClaim", name):
-                    patched = self._api.patch_nodeclaim(name, operations)
+                    self._api.patch_nodeclaim(name, operations)
             except NotFound:
                 return Reason.CLAIM_GONE
             except Conflict as conflict:
-                copy = patchable_claim(name, conflict.current)
+                obj = conflict.current
                 continue
-            self._keep(key, patchable_claim(name, patched))
             return None
         return Reason.CONFLICT
 
@@ -215,33 +201,25 @@ class Applier:
             raise
 
     def _patch_node(self, name: str, compute_change: _ComputeNodeChange) -> Reason | None:
-        def plan(node: Patchable[Node] | None) -> list[Json]:
-            return [] if node is None else build_node_patch(node.json, compute_change(node.value))
-
-        key = (Subject.NODE, name)
-        copy = self._recall(key)
+        obj: Json | None = None
         for _ in range(MAX_PATCH_ATTEMPTS):
-            operations = plan(copy) or plan(patchable_node(name, self._api.get_node(name)))
+            obj = obj or self._api.get_node(name)
+            if obj is None:
+                return None
+            node = parse_api_object(parse_node, f"Node {name}", obj)
+            operations = build_node_patch(obj, compute_change(node))
             if not operations:
                 return None
             try:
                 with _writing("patch", "Node", name):
-                    patched = self._api.patch_node(name, operations)
+                    self._api.patch_node(name, operations)
             except NotFound:
                 return None
             except Conflict as conflict:
-                copy = patchable_node(name, conflict.current)
+                obj = conflict.current
                 continue
-            self._keep(key, patchable_node(name, patched))
             return None
         return Reason.CONFLICT
-
-    def _recall(self, key: Key) -> Patchable[Any] | None:
-        return None if self._memory is None else self._memory.for_patch(key)
-
-    def _keep(self, key: Key, patched: Patchable[Any] | None) -> None:
-        if self._memory is not None:
-            self._memory.keep(key, patched)
 
     def _delete_rotated_claim(self, write: DeleteRotatedClaim) -> Reason | None:
         refusal, claim = delete_guard(self._reader, write)

@@ -56,10 +56,10 @@ class EventCache:
         # Each Event is counted once, even if creating the Event takes several attempts.
         self._counted: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
 
-    def is_done(self, name: str) -> bool:
+    def __contains__(self, name: object) -> bool:
         """Return whether the named Event is known to exist, or was rejected by the API server."""
         # The lookup marks the name as recently used, which keeps the name in the cache.
-        return self._done.get(name) is not None
+        return isinstance(name, str) and self._done.get(name) is not None
 
     def should_create(self, name: str) -> bool:
         """Return whether the caller should try to create the named Event now.
@@ -67,7 +67,7 @@ class EventCache:
         Return False if the Event is known to exist, if the API server has rejected it, or during the
         pause that follows a temporary API failure.
         """
-        if self.is_done(name):
+        if name in self:
             return False
         skips = self._remaining_skips.get(name)
         if not skips:

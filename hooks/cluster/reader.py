@@ -1,24 +1,22 @@
 """Reads NodePools, Nodes, Pods and other objects from the API server into noderotation's own classes.
 
 This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
-:mod:`hooks.protocol`. It does not prefetch. Unless it is given earlier reads to reuse, it caches
-nothing that can change, because the checks before a write must see the current state of the cluster.
+:mod:`hooks.protocol`. It does not prefetch, and keeps nothing for a later sync.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from http import HTTPStatus
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeVar
 
 from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.errors import NotServed, Refused, TooManyObjects
 from hooks.cluster.lists import ListQuery, SharedLists
-from hooks.cluster.memory import LaneReads, Patchable, Subject
 from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
@@ -26,7 +24,6 @@ from hooks.cluster.verbs import Api
 from hooks.drain.model import LONG_AGO, DrainContext
 from hooks.drain.preview import DEFAULT_TIMEOUT, preview_eviction
 from hooks.drain.reasons import Answer
-from hooks.lru import LRUCache
 from hooks.protocol.apps import parse_deployment
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import (
@@ -53,7 +50,6 @@ from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
 
 Value = TypeVar("Value")
-VolumeCache: TypeAlias = LRUCache[tuple[str, str, str], Volume]
 
 _CONTROLLERS: Final = {
     "Deployment": resources.DEPLOYMENTS,
@@ -81,10 +77,9 @@ class ApiReader:
 
     api: Api
     namespace: str
-    volumes: VolumeCache = field(default_factory=lambda: LRUCache(0))
     enabled_annotation: str = ""
     shared: SharedLists | None = None
-    reads: LaneReads | None = None
+    """The lists that the lanes of one sync share. The guards of the writes read without them."""
 
     def briefly(self) -> ApiReader:
         """Return a copy of this reader whose API calls must all finish within two seconds from now."""
@@ -92,42 +87,24 @@ class ApiReader:
 
     def pool(self, name: str) -> Pool | None:
         """Read the named NodePool from the API server. Return None if it does not exist."""
-        return self._read(
-            Subject.POOL,
-            name,
-            lambda: parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name)),
-        )
+        return parse_optional(parse_nodepool, f"NodePool {name}", self.api.get_nodepool(name))
 
     def claim(self, name: str) -> Claim | None:
         """Read the named NodeClaim from the API server. Return None if it does not exist."""
-        found = self._read(
-            Subject.CLAIM, name, lambda: patchable_claim(name, self.api.get_nodeclaim(name))
-        )
-        return None if found is None else found.value
+        return parse_optional(parse_nodeclaim, f"NodeClaim {name}", self.api.get_nodeclaim(name))
 
     def node(self, name: str) -> Node | None:
         """Read the named Node from the API server. Return None if it does not exist."""
-        found = self._read(
-            Subject.NODE, name, lambda: patchable_node(name, self.api.get_node(name))
-        )
-        return None if found is None else found.value
+        return parse_optional(parse_node, f"Node {name}", self.api.get_node(name))
 
     def pods_on(self, node: str) -> tuple[Pod, ...]:
         """Return the Pods of all namespaces that are bound to the named Node."""
         parse = partial(parse_api_object, parse_pod_leniently, f"a Pod on Node {node}")
-        return self._read(
-            Subject.PODS_ON_NODE, node, lambda: tuple(map(parse, self.api.list_pods_on(node)))
-        )
+        return tuple(map(parse, self.api.list_pods_on(node)))
 
     def placeholder(self, name: str) -> Pod | None:
         """Read the named placeholder Pod from noderotation's namespace. Return None if it does not exist."""
-        return self._read(
-            Subject.PLACEHOLDER,
-            name,
-            lambda: parse_optional(
-                parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name)
-            ),
-        )
+        return parse_optional(parse_pod, f"Pod {name}", self.api.get_pod(self.namespace, name))
 
     def budgets(self, namespace: str) -> tuple[Budget, ...]:
         """Return the PodDisruptionBudgets of a namespace."""
@@ -171,12 +148,8 @@ class ApiReader:
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""
         resource = _CONTROLLERS.get(kind)
-
-        def fetch() -> Controller | None:
-            obj = None if resource is None else self.api.get_one(resource, name, namespace)
-            return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
-
-        return self._read(Subject.CONTROLLER, f"{kind}/{namespace}/{name}", fetch)
+        obj = None if resource is None else self.api.get_one(resource, name, namespace)
+        return parse_optional(partial(parse_controller, kind), f"{kind} {name}", obj)
 
     def active_pods(
         self, namespace: str | None, selector: Selector, most: int = LIST_LIMIT
@@ -186,19 +159,13 @@ class ApiReader:
         Raise ListTooLongError if there are ``most`` or more.
         """
         query = ListQuery(resources.PODS, most, namespace, UNFINISHED, format_selector(selector))
-        pods = self._read(
-            Subject.SELECTED_PODS, query, lambda: self._list(parse_pod_leniently, "a Pod", query)
-        )
+        pods = self._list(parse_pod_leniently, "a Pod", query)
         return tuple(pod for pod in pods if matches(selector, pod.labels))
 
     def daemon_set(self, namespace: str, name: str) -> Pod | None:
         """Return the Pod that the named DaemonSet would create, or None if the DaemonSet does not exist."""
-
-        def fetch() -> Pod | None:
-            obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
-            return parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
-
-        return self._read(Subject.DAEMON_SET, f"{namespace}/{name}", fetch)
+        obj = self.api.get_one(resources.DAEMONSETS, name, namespace)
+        return parse_optional(parse_daemon_set, f"DaemonSet {name}", obj)
 
     def pools(self) -> tuple[Pool, ...]:
         """Return all NodePools in the cluster."""
@@ -236,18 +203,13 @@ class ApiReader:
         Return an empty tuple if the hook server lacks the permission to list DaemonSets.
         """
         query = ListQuery(resources.DAEMONSETS, WHOLE_LIST_LIMIT)
-        fetch = partial(self._list, parse_daemon_set, "a DaemonSet", query)
-        return _if_allowed(lambda: self._read(Subject.DAEMON_SET, query, fetch)) or ()
+        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", query)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.
 
         Return ``volume`` unchanged if the PersistentVolume cannot be found.
         """
-        key = (pod.key, pod.uid, volume.claim)
-        cached = self.volumes.get(key)
-        if cached is not None:
-            return cached
         claim = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, volume.claim, pod.namespace)
         name = parse_optional(parse_volume_name, f"PersistentVolumeClaim {volume.claim}", claim)
         obj = self._get_optional(resources.PERSISTENTVOLUMES, name) if name else None
@@ -255,10 +217,7 @@ class ApiReader:
         # RBAC forbids reading one of them.
         if obj is None:
             return volume
-        resolved = parse_api_object(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
-        # Caching is safe: the PVC cannot be bound to another PersistentVolume while the Pod exists.
-        self.volumes.put(key, resolved)
-        return resolved
+        return parse_api_object(partial(parse_volume, volume), f"PersistentVolume {name}", obj)
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return the maximum number of volumes that each CSI driver can attach to the Node.
@@ -294,9 +253,6 @@ class ApiReader:
         obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
         return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
 
-    def _read(self, subject: Subject, name: Hashable, fetch: Callable[[], Value]) -> Value:
-        return fetch() if self.reads is None else self.reads.read((subject, name), fetch)
-
     def _list(
         self, parse: Callable[[Json], Value], what: str, query: ListQuery
     ) -> tuple[Value, ...]:
@@ -324,28 +280,6 @@ class ApiReader:
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         return _if_allowed(lambda: self.api.get_one(kind, name, namespace))
-
-
-def patchable_claim(name: str, obj: Json | None) -> Patchable[Claim] | None:
-    """Parse a NodeClaim that the API server has returned. Return None if there is none."""
-    return _patchable(parse_nodeclaim, f"NodeClaim {name}", obj)
-
-
-def patchable_node(name: str, obj: Json | None) -> Patchable[Node] | None:
-    """Parse a Node that the API server has returned. Return None if there is none."""
-    return _patchable(parse_node, f"Node {name}", obj)
-
-
-def _patchable(
-    parse: Callable[[Json], Value], what: str, obj: Json | None
-) -> Patchable[Value] | None:
-    if obj is None:
-        return None
-    value = parse_api_object(parse, what, obj)
-    # The status and the managed fields are most of an object, and no patch needs them.
-    return Patchable(
-        value, {"metadata": {**obj["metadata"], "managedFields": None}, "spec": obj.get("spec")}
-    )
 
 
 def _if_allowed(read: Callable[[], Value]) -> Value | None:

@@ -39,6 +39,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
 from hooks.rotation.successor.placeholder import placeholder_name_for
@@ -57,6 +58,7 @@ class View:
         self.lane = obs.lane
         self.now = obs.now
         self.reader = reader
+        self.loads = LoadReader(reader)
         # This rotation's placeholder Pod, if there is one.
         self.pod = placeholder_of(obs)
         # The manifest that a step puts in its decision to keep the placeholder Pod.
@@ -244,6 +246,11 @@ class GovernedRotation(Rotation):
         self.governed = governed
         self.policy = governed.policy
 
+    @lazy
+    def planning(self) -> Situation:
+        """The situation from which the selection plans early rotations. This may read the Pods of nodes."""
+        return self.view.loads.inform(self.governed.situation)
+
     @property
     def overdue(self) -> bool:
         """Whether the current attempt has lasted longer than it may."""
@@ -347,7 +354,7 @@ class GovernedRotation(Rotation):
             successor=self.successor,
             still_drains=situation.still_drains,
             policies=self.view.obs.policies,
-            soon_ahead=situation.soon_ahead,
+            soon_ahead=self.planning.soon_ahead,
         )
 
     @lazy

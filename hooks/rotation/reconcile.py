@@ -345,7 +345,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
         decision, annotations=with_lane_keys(obs.lane, decision.annotations), lane=obs.lane.number
     )
     if not obs.last_turn:
-        return decision
+        return replace(decision, examined={**decision.examined, **view.loads.read})
     # The last decision of a sync also includes the work for the whole NodePool: it removes orphaned
     # annotations and labels, and adds the NodePool's log lines, Events and gauge values.
     decision = with_request_completed_event(obs, decision)
@@ -369,7 +369,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
             *invalid.events,
             *pool_warning_events(view, decision, short_lead),
         ),
-        examined={**decision.examined, **upkeep.examined},
+        examined={**decision.examined, **upkeep.examined, **view.loads.read},
         figures=compute_gauges(view, decision, short_lead),
     )
 

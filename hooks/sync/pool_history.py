@@ -20,7 +20,7 @@ from hooks.history.ledger import Ledger
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.observation import Observation, RotationSettings, observe
 
 _MAX_WRITE_ATTEMPTS: Final = 3
 _MAX_REFUSALS: Final = 5
@@ -130,7 +130,11 @@ class PoolHistory:
             return False
         left = clients.api.list_all(resources.NODECLAIMS, labels=f"{names.NODEPOOL_LABEL}={name}")
         claims = tuple(map(_parse_claim, left))
-        self.ledger.observe(Observation(now, Pool(name, deleting=True), claims=claims), ())
+        gone = Pool(name, deleting=True)
+        obs = observe(
+            now, gone, policies=(), claims=claims, nodes=(), pods=(), settings=RotationSettings()
+        )
+        self.ledger.observe(obs, ())
         self._must_read = True
         self.write(clients, now)
         return True

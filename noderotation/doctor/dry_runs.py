@@ -28,7 +28,6 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import pods_with_volumes
@@ -41,6 +40,7 @@ from hooks.rotation.successor.placeholder import PlaceholderContext, build_place
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
 from hooks.rotation.successor.taints import placeholder_tolerations
+from hooks.sync.observe import rotation_settings
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from noderotation.doctor.workloads import find
@@ -269,14 +269,8 @@ class _Trial:
         pods = client.reader(settings.namespace).pods_on(sample.node.name)
         stand_in = {"example": WantedImage(settings.placeholder_image, "IfNotPresent", Pod(""))}
         manifest = build_pre_pull_pod(
-            Observation(
-                datetime.now(UTC),
-                self._pool,
-                namespace=settings.namespace,
-                image=settings.placeholder_image,
-                placeholder_labels=settings.placeholder_labels,
-                placeholder_annotations=settings.placeholder_annotations,
-            ),
+            self._pool,
+            rotation_settings(settings),
             sample.claim.name,
             sample.node.name,
             images_to_pull(pods, pre_pull).wanted or stand_in,

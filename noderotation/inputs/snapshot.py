@@ -24,7 +24,6 @@ from hooks.protocol.storage import parse_volume, parse_volume_name
 from hooks.rotation.model.durations import add_clamped, parse_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.steps.registration import registers_again_since
 from noderotation.console import InputError
@@ -192,7 +191,7 @@ def _with_registration(pool: Pool, claims: Iterable[Claim]) -> Pool:
     if not isinstance(pool.not_registering_since, datetime):
         return pool
     own = tuple(claim for claim in claims if claim.pool == pool.name)
-    since = registers_again_since(Observation(pool.not_registering_since, pool, claims=own))
+    since = registers_again_since(pool, own)
     if since is None:
         return pool
     return replace(pool, not_registering=None, registered_since=since)

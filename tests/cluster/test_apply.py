@@ -13,19 +13,14 @@ from hooks import names
 from hooks.cluster.apply import Applier
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
-from hooks.cluster.memory import LaneReads, ReadMemory, Trust
 from hooks.cluster.reader import ApiReader
-from hooks.rotation.model.lane import Mode
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import (
     ClaimGuard,
     DeletePlaceholder,
-    DeleteRotatedClaim,
     DeleteUnusedClaim,
     EmitEvent,
     PatchClaim,
@@ -34,6 +29,7 @@ from hooks.rotation.model.writes import (
     Write,
 )
 from tests.support.live import CLAIM, NODE, POD, Json, Live
+from tests.support.observations import surge_deletion
 from tests.support.scene import STARTED, draining, running, without_pods
 from tests.support.shortly import short
 from tests.support.world import World, uid_of
@@ -43,9 +39,7 @@ POLICY = Policy("api", Selector(), (), ready_timeout=timedelta(minutes=1))
 GUARD = ClaimGuard("api", anchored=True, state=ClaimState.PENDING,
                    started_at=datetime.fromisoformat(STARTED), deleting=False)  # fmt: skip
 TAKE = PatchClaim("old", uid_of("old"), ((names.STATE, "draining"),), GUARD)
-DELETE = DeleteRotatedClaim(
-    "api", "old", uid_of("old"), Mode.SURGE, POLICY, suspended=False, now=NOW
-)
+DELETE = surge_deletion("old", uid_of("old"), POLICY, NOW)
 PLACEHOLDER = draining().live()[POD][f"{names.NAMESPACE}/noderotation-surge-old"]["metadata"]
 FREE = DeletePlaceholder(names.NAMESPACE, PLACEHOLDER["name"], PLACEHOLDER["uid"])
 WITHDRAWN = without_pods(running())
@@ -118,45 +112,6 @@ def test_each_try_reads_anew() -> None:
     live.fault = fault
     assert _applied(live, TAKE)[0] is Reason.CLAIM_DELETING
     assert tries == 1
-
-
-def _applier_with_copies(live: Live) -> Applier:
-    memory = ReadMemory(Observation(NOW, Pool("api")), {})
-    earlier = ApiReader(live, names.NAMESPACE, reads=LaneReads(memory, Trust.NONE))
-    earlier.claim("old")
-    earlier.node("node-old")
-    live.reads.clear()
-    return Applier(
-        live, ApiReader(live, names.NAMESPACE), EventRecorder(live, EventCache()), memory
-    )
-
-
-@pytest.mark.parametrize("outdated", [False, True])
-def test_a_patch_is_built_from_a_copy_or_from_the_object_of_its_conflict(outdated: bool) -> None:
-    live = _live(running())
-    applier = _applier_with_copies(live)
-    if outdated:
-        live.touch(live.objects[CLAIM]["old"])
-        live.touch(live.objects[NODE]["node-old"])
-    assert applier.apply((TAKE, UnprotectNode("node-old", "old"))) is None
-    assert (len(live.writes), live.reads) == (2, ["get nodepools api"] * (1 + outdated))
-
-
-@pytest.mark.parametrize("write", [TAKE, PatchClaim("old", uid_of("old"), (), GUARD)])
-def test_an_outdated_copy_does_not_pass_the_claim_guard(write: Write) -> None:
-    live = _live(running())
-    applier = _applier_with_copies(live)
-    live.objects[CLAIM]["old"]["metadata"]["annotations"][names.STATE] = "failed"
-    live.touch(live.objects[CLAIM]["old"])
-    assert (applier.apply((write,)), live.writes) == (Reason.STATE_CHANGED, [])
-
-
-def test_a_copy_cannot_show_that_a_patch_is_unnecessary() -> None:
-    live = _live(running())
-    applier = _applier_with_copies(live)
-    del live.objects[NODE]["node-old"]["spec"]["unschedulable"]
-    applier.apply((ProtectNode("node-old", "old", cordon=True),))
-    assert live.objects[NODE]["node-old"]["spec"]["unschedulable"]
 
 
 class Watched(Live):

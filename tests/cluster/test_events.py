@@ -114,7 +114,7 @@ def test_a_write_of_its_own_is_told_when_the_time_is_over() -> None:
     live.fault = raising(OutOfTime("over"))
     with pytest.raises(OutOfTime):
         EventRecorder(live, cache).record(event("a"))
-    assert cache.is_done("a") is False
+    assert "a" not in cache
 
 
 def test_an_event_that_was_made_elsewhere_counts_by_the_same_rule() -> None:
@@ -191,7 +191,7 @@ def test_the_memory_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     news = [cache.count(name) for name in ("a", "b", "a")]
     for name in ("a", "b", "a"):
         cache.remember(name)
-    assert (news, cache.is_done("a")) == ([True, True, False], True)
+    assert (news, "a" in cache) == ([True, True, False], True)
     cache.remember("c")
     # b was asked for longest ago.
-    assert [cache.is_done(name) for name in "abc"] == [True, False, True]
+    assert [name in cache for name in "abc"] == [True, False, True]

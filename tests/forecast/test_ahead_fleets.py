@@ -18,13 +18,13 @@ from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.backlog import backlog_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.timetable import Timetable
 from tests.forecast.solver import fewest_misses, start_slots
+from tests.support.observations import observed
 
 SEEDS = range(int(os.environ.get("NODEROTATION_FLEETS", "30")))
 MONDAY = datetime(2027, 1, 4, tzinfo=UTC)
@@ -102,7 +102,7 @@ def expiry_of(claim: Claim) -> datetime | None:
 
 
 def forecast(fleet: Fleet) -> list[SimulatedNode]:
-    obs = Observation(fleet.now, fleet.pool, (fleet.policy,), fleet.claims)
+    obs = observed(fleet.now, fleet.pool, (fleet.policy,), fleet.claims)
     nodes = tuple(SimulatedNode(claim, claim.name, expiry_of(claim)) for claim in fleet.claims)
     state = InitialPoolState(
         obs, resolve_governance(obs.policies, {}), nodes, Evidence(), Snapshot((), {}, {}, {})

@@ -24,6 +24,7 @@ from hooks.rotation.model.records import Failures, Move, Revision
 from hooks.rotation.model.selectors import Selector
 from noderotation.output.rollout import Answer
 from noderotation.output.rollout_json import as_json
+from tests.support.observations import SUSPENDED, observed
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
@@ -34,7 +35,7 @@ CLAIMS = tuple(
     Claim(name, name, NOW - DAY, ready=True, node_name=name, pool="api", expire_after=30 * DAY)
     for name in "abcd"
 )
-SEEN = Observation(NOW, POOL, (POLICY,), CLAIMS)
+SEEN = observed(NOW, POOL, (POLICY,), CLAIMS)
 
 
 def _outlook(seen: Observation, asked: str, *pods: Pod) -> RequestEstimate:
@@ -42,7 +43,7 @@ def _outlook(seen: Observation, asked: str, *pods: Pod) -> RequestEstimate:
     nodes = {name: Node(name, ready=True) for name in claims} | {n.name: n for n in seen.nodes}
     on_node = {pod.node_name: (pod,) for pod in pods}
     fleet = Fleet(
-        seen.policies, {"api": seen.pool}, claims, nodes, on_node, suspended=seen.suspended
+        seen.policies, {"api": seen.pool}, claims, nodes, on_node, suspended=seen.settings.suspended
     )
     chosen = tuple(claims[name] for name in asked)
     return estimate_request(fleet, Request(chosen, marked=chosen), seen.now, Assumptions())
@@ -91,7 +92,7 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
         (replace(SEEN, policies=()), "No RotationPolicy selects"),
         (replace(SEEN, policies=(POLICY, replace(POLICY, name="other"))), "nightly and other"),
         (replace(SEEN, policies=(InvalidPolicy("bad", (), Selector()),)), "bad is invalid"),
-        (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND"),
+        (replace(SEEN, settings=SUSPENDED), "NODEROTATION_SUSPEND"),
         (
             replace(SEEN, nodes=(Node("a", do_not_disrupt="true"),)),
             "a will expire before being rotated. The Node has the annotation karpenter.sh/do-not-disrupt",

@@ -18,12 +18,12 @@ from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
 from tests.forecast.reference import open_parts, replacements, windows_of
 from tests.forecast.solver import fewest_misses_of_groups, start_slots
+from tests.support.observations import observed
 from tests.support.sizes import sized
 
 SEEDS = range(int(os.environ.get("NODEROTATION_FLEETS", "0")) or sized(20, soak=1000))
@@ -80,7 +80,7 @@ def forecast(
     policy: Policy, life: timedelta, nodes: list[SimulatedNode], now: datetime, days: int
 ) -> list[SimulatedNode]:
     pool = Pool("p", expire_after=life, termination_grace_period=HOUR)
-    obs = Observation(now, pool, (policy,), tuple(node.claim for node in nodes))
+    obs = observed(now, pool, (policy,), tuple(node.claim for node in nodes))
     governance, cluster = resolve_governance(obs.policies, {}), Fleet((), {}, {}, {})
     state = InitialPoolState(obs, governance, tuple(nodes), Evidence(), cluster)
     return simulate([state], now, Assumptions(days * DAY))["p"]

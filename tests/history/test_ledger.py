@@ -33,6 +33,7 @@ from hooks.rotation.model.records import Broken, Failures, Move, Unrecovered, Wo
 from hooks.rotation.model.selectors import Selector
 from hooks.sync.history import HistoryWriter
 from tests.support.lanes import with_lane
+from tests.support.observations import observed
 
 POLICY = Policy("all", Selector(), (Window("UTC", frozenset(range(7)), 0, 1440),))
 POOL = Pool("api", "pool-uid", expire_after=timedelta(days=30))
@@ -46,7 +47,7 @@ CLAIM = Claim("api-a", "uid-a", at(-60), node_name="a", pool="api", expire_after
 
 
 def seen(seconds: float, *claims: Claim, pool: Pool = POOL) -> Observation:
-    return Observation(at(seconds), pool, (POLICY,), claims)
+    return observed(at(seconds), pool, (POLICY,), claims)
 
 
 def store(ledger: Ledger) -> NodeInventory:

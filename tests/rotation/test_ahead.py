@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Container
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any
@@ -14,6 +15,7 @@ from hooks import names
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.pre_delete import is_successor_due
 from hooks.rotation.context import View
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.observation import Observation
@@ -323,7 +325,7 @@ def test_pods_that_can_never_be_evicted_get_one_last_chance_each(choice: str, ro
     assert sync("74h", *world).annotations.get(names.LAST_CHANCE) == (rotated[:1] or None)
 
 
-def test_pods_are_read_once_and_only_if_they_can_matter() -> None:
+def test_pods_are_read_once_a_minute_and_only_if_they_can_matter() -> None:
     assert sync("2h", AHEAD, pool(), *burst(3)).examined == {}
     obs, fleet = observe("2h", AHEAD, pool(), *burst(6), node("z", "330h"))
     read = decide(obs, fleet).examined
@@ -340,7 +342,7 @@ def test_pods_that_cannot_be_read_do_not_fail_the_sync(
 
     monkeypatch.setattr(Fleet, "pods_on", refuse)
     examined = sync("2h", AHEAD, pool(), *burst(6)).examined
-    assert [each.keep_until for each in examined.values()] == [None] * cached
+    assert list(examined.values()) == [NodeCheckResult()] * cached
 
 
 def test_a_node_that_waits_for_a_slow_drain_delays_its_other_workloads_too() -> None:
@@ -349,9 +351,19 @@ def test_a_node_that_waits_for_a_slow_drain_delays_its_other_workloads_too() -> 
     assert week(rules, pool(), *burst(3), *pods)["missed"] == []
 
 
-def test_a_new_node_is_soon_read_again() -> None:
-    (load,) = sync("2h", AHEAD, pool(), node("a", "21h58m", life="20h")).examined.values()
-    assert load.keep_until == NOW + parse_duration("2h2m")
+def test_the_plan_reads_fifty_nodes_and_assumes_that_the_others_share_workloads_alike() -> None:
+    rules = policy(rotateAhead=True, surge={"parallelism": 50})
+    nodes = [node(f"n{number:02}", "310h") for number in range(70)]
+
+    def decided(shared: Container[int]) -> Decision:
+        pods = (pod("web" if n in shared else f"app{n}", f"n{n:02}") for n in range(70))
+        return sync("2h", rules, pool(), *nodes, *pods)
+
+    assert decided(range(0)).step is Step.IDLE
+    assert sorted(decided(range(0)).examined) == [f"load/n{number:02}" for number in range(50)]
+    # Thirty nodes of one workload fit into the windows one after the other, but 42 do not.
+    in_turn = [number for number in range(70) if number % 5 < 3]
+    assert decided(in_turn).step is Step.START
 
 
 @pytest.mark.parametrize("seed", [158, 225, 773, 863])

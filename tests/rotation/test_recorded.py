@@ -20,7 +20,7 @@ from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.reconcile import decide
-from hooks.sync.observe import observe
+from hooks.sync.observe import observe_request
 from tests.support.calls import settings_from
 from tests.support.live import CLAIM, NODE, POD, POOL, Json, Live
 from tests.support.world import node, policy
@@ -100,7 +100,7 @@ def _live(request: Json) -> Live:
 
 def _decide(line: int) -> Decision:
     request = _request(line)
-    obs = observe(parse_sync(json.dumps(request).encode()), _clock(line), settings_from({}), {})
+    obs = observe_request(parse_sync(json.dumps(request).encode()), _clock(line), settings_from({}))
     return decide(obs, ApiReader(_live(request), names.NAMESPACE))
 
 

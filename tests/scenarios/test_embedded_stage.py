@@ -7,10 +7,10 @@ from datetime import timedelta
 import pytest
 from typing_extensions import override
 
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.observation import Observation
-from hooks.sync.deciding import Decider
 from hooks.sync.nodepool import NodePoolSync
 from simulator.cluster.objects import Obj
 from tests.scenarios.catalogue.pools import idles
@@ -80,9 +80,9 @@ def test_a_write_in_each_pass_is_no_idling(monkeypatch: pytest.MonkeyPatch) -> N
     decide_and_apply = NodePoolSync.decide_and_apply
 
     def chatter(
-        self: NodePoolSync, obs: Observation, api: Api, request_id: str, decider: Decider
+        self: NodePoolSync, obs: Observation, api: Api, request_id: str, shared: SharedLists
     ) -> Decision:
-        done = decide_and_apply(self, obs, api, request_id, decider)
+        done = decide_and_apply(self, obs, api, request_id, shared)
         api.create_event("default", _event(f"noderotation-{request_id}"))
         return done
 

@@ -22,6 +22,7 @@ from hooks.cluster.resources import (
     DAEMONSETS,
     EVENTS,
     JOBS,
+    NODEPOOLS,
     PODDISRUPTIONBUDGETS,
     PODS,
     REPLICASETS,
@@ -168,6 +169,8 @@ class Hands:
             assert kind.plural == POD
             return [pod.obj for pod in self.whole("apps") if labels == f"{APP}={app_of(pod.obj)}"]
         assert most is not None
+        if kind is NODEPOOLS:
+            return [pool.obj for pool in [self.whole("pool")] if pool is not None]
         if kind is EVENTS:
             return []
         assert kind in {DAEMONSETS, PODS} or (kind is PODDISRUPTIONBUDGETS and namespace)
@@ -232,11 +235,6 @@ class Reads(ApiReader):
         pool = self.api.whole("pool")
         value: Pool | None = pool.value if pool is not None and pool.name == name else None
         return value
-
-    @override
-    def pools(self) -> tuple[Pool, ...]:
-        pool = self.api.whole("pool")
-        return () if pool is None else (pool.value,)
 
     @override
     def claim(self, name: str) -> Claim | None:

@@ -13,7 +13,7 @@ from itertools import combinations
 
 from tests.search import passes
 from tests.search.around import Move, Rules, cluster, helpful, operators, reprieves
-from tests.search.state import ANSWERED, WRITING, Flight, Groups, State, shown
+from tests.search.state import ANSWERED, NO_RESULTS, WRITING, Flight, Groups, State, shown
 from tests.search.things import Thing
 
 
@@ -68,6 +68,10 @@ def _begin(state: State, *, free: bool) -> Iterator[Move]:
                 lag = f", {' and '.join(stale)} one version back" if stale else ""
                 cost = 1 if stale else 0
                 yield Move(f"a pass begins{lag}", cost, partial(passes.begin, state, request))
+    # No result outlasts a phase of the clock, but the search lets it, and so covers more than can happen.
+    if not free and now.pool is not None and state.remembered != NO_RESULTS:
+        begin = partial(passes.begin, state, now, remembers=True)
+        yield Move("a pass begins with remembered results", 1, begin)
 
 
 def _mishaps(state: State) -> Iterator[Move]:

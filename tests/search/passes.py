@@ -1,30 +1,35 @@
 """A pass in steps, each by the real software: decide, one write, the parts of the answer.
 
 What `NodePoolSync.decide_and_apply` does in one go is cut here between any two of its calls, so that
-anything can come between: `decide` is called as it is, and each write goes
-through an `Applier` of its own, which keeps nothing between writes but the names of the Events
-that it counted. Then Metacontroller's part, in its order. What a step did is remembered by all
+anything can come between. The hook's own `decide_lane` and `stop_remaining_lanes` decide, with the lists that
+earlier lanes have read and the results that earlier passes have left. Each write goes through an `Applier`
+of its own, which keeps nothing between writes but the names of the Events that it counted.
+Then Metacontroller's part, in its order. What a step did is remembered by all
 that it rests on. The Events that follow all writes are left out: nothing rests on them, and
 tests/rotation/test_crash_points.py strikes at each.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import copy
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Any, Final, NamedTuple
 
 from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
+from hooks.cluster.lists import SharedLists
 from hooks.rotation.context import stop
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.observation import Observation, RotationSettings, observe
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import Write
-from hooks.rotation.reconcile import decide
 from hooks.rotation.state.annotations import merge_lane_changes
-from hooks.rotation.state.lanes import lanes_to_sync, must_end_sync
+from hooks.rotation.state.lanes import lanes_to_sync
+from hooks.sync.deciding import decide_lane, stop_remaining_lanes
 from tests.search import judge
 from tests.search.around import removed
 from tests.search.hands import CLOCK, Effect, Reads
@@ -32,6 +37,7 @@ from tests.search.memo import Memo
 from tests.search.state import (
     ANSWERED,
     ATTACHING,
+    NO_RESULTS,
     WRITING,
     Flight,
     Groups,
@@ -41,6 +47,7 @@ from tests.search.state import (
     after,
     find,
     put,
+    results_of,
 )
 from tests.search.things import Thing, noted, thing, with_meta
 from tests.support.live import POD, Json
@@ -49,7 +56,7 @@ TIMES: Final = tuple(datetime.fromisoformat(text) for text in CLOCK)
 
 _JOBS: dict[str, Job] = {}
 _PLANS: dict[str, Plan] = {}
-_BEGUN = Memo[tuple[tuple[Job, ...], Plan]]()
+_BEGUN = Memo["Decided"]()
 _DONE = Memo[tuple[Reason | None, Effect | None]]()
 _MADE: dict[object, Made] = {}
 
@@ -66,45 +73,71 @@ def forget() -> None:
 def observation(state: State, request: Groups) -> Observation:
     """What a request of these groups says."""
     assert request.pool is not None
-    return Observation(
-        now=TIMES[state.phase],
-        pool=request.pool.value,
+    return observe(
+        TIMES[state.phase],
+        request.pool.value,
         policies=(state.policy.value,) if state.policy is not None else (),
-        claims=tuple(claim.value for claim in request.claims),
-        nodes=tuple(node.value for node in request.nodes),
-        placeholders=tuple(pod.value for pod in request.pods),
+        claims=(claim.value for claim in request.claims),
+        nodes=(node.value for node in request.nodes),
+        pods=(pod.value for pod in request.pods),
+        settings=RotationSettings(),
     )
 
 
-def begin(state: State, request: Groups) -> State:
-    """A request arrives, and the hook decides."""
-    found = _BEGUN.recalled(
-        (request, state.policy, state.phase),
-        state,
-        lambda reader: _decided(request, (), lanes_to_sync(observation(state, request)), reader),
-    )
-    return _turn(state, Flight(WRITING, *found, current=request.pool is state.pool))
+def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
+    """A request arrives, and the hook decides. Unless it ``remembers``, its earlier results have expired."""
+    known = state.remembered if remembers else NO_RESULTS
+
+    def decide_first_lane(reader: Reads) -> Decided:
+        obs = replace(observation(state, request), examined=known.examined)
+        return _decided(request, (), lanes_to_sync(obs), SharedLists(), reader)
+
+    found = _BEGUN.recalled((request, state.policy, state.phase, known), state, decide_first_lane)
+    if state.remembered != known:
+        state = state._replace(remembered=known)
+    flight = Flight(WRITING, found.jobs, found.plan, current=request.pool is state.pool)
+    return _turn(_remembering(state, found), flight)
+
+
+class Decided(NamedTuple):
+    """What one lane has decided."""
+
+    jobs: tuple[Job, ...]
+    plan: Plan
+    examined: Mapping[str, NodeCheckResult]
+
+
+def _remembering(state: State, found: Decided) -> State:
+    if not found.examined:
+        return state
+    return state._replace(remembered=results_of({**state.remembered.examined, **found.examined}))
 
 
 def _decided(
-    request: Groups, earlier: tuple[Decision, ...], lanes: Sequence[Observation], reader: Reads
-) -> tuple[tuple[Job, ...], Plan]:
-    decision = decide(lanes[0], reader)
-    return tuple(map(_job, decision.writes)), _plan(request, lanes, decision, earlier)
+    request: Groups,
+    earlier: tuple[Decision, ...],
+    lanes: Sequence[Observation],
+    lists: SharedLists,
+    reader: Reads,
+) -> Decided:
+    lists = copy.deepcopy(lists)
+    decision = decide_lane(lanes[len(earlier)], reader, lists)
+    plan = _plan(request, lanes, decision, earlier, lists)
+    return Decided(tuple(map(_job, decision.writes)), plan, decision.examined)
 
 
-def _next_lane(state: State, flight: Flight) -> Flight:
+def _next_lane(state: State, flight: Flight) -> tuple[State, Flight]:
     """One lane's writes are over, and the next decides."""
     plan = flight.plan
     earlier = (*plan.earlier, flight.stopped or plan.decision)
-    if must_end_sync(plan.obs, earlier[-1]):
-        *others, last = (stop(each, Reason.UNKNOWN_STATE) for each in plan.later)
-        ended = _plan(plan.request, plan.later[-1:], last, (*earlier, *others))
-        return flight._replace(jobs=(), plan=ended, stopped=None)
-    found = _BEGUN.recalled(
-        (plan, flight.stopped is None), state, partial(_decided, plan.request, earlier, plan.later)
-    )
-    return flight._replace(jobs=found[0], plan=found[1], stopped=None)
+    if stopped := stop_remaining_lanes(plan.lanes, earlier):
+        *others, last = stopped
+        ended = _plan(plan.request, plan.lanes, last, (*earlier, *others), plan.lists)
+        return state, flight._replace(jobs=(), plan=ended, stopped=None)
+    decide_next_lane = partial(_decided, plan.request, earlier, plan.lanes, plan.lists)
+    found = _BEGUN.recalled((plan, flight.stopped is None), state, decide_next_lane)
+    flight = flight._replace(jobs=found.jobs, plan=found.plan, stopped=None)
+    return _remembering(state, found), flight
 
 
 def _turn(state: State, flight: Flight) -> State:
@@ -126,9 +159,13 @@ def _update(request: Groups, decisions: Sequence[Decision]) -> tuple[tuple[str, 
 
 
 def _plan(
-    request: Groups, lanes: Sequence[Observation], decision: Decision, earlier: tuple[Decision, ...]
+    request: Groups,
+    lanes: Sequence[Observation],
+    decision: Decision,
+    earlier: tuple[Decision, ...],
+    lists: SharedLists,
 ) -> Plan:
-    obs, *later = lanes
+    obs, *later = lanes[len(earlier) :]
     update = _update(request, (*earlier, decision))
     observed = tuple((pod.name, pod.uid) for pod in request.pods)
     rests_on = (
@@ -136,8 +173,10 @@ def _plan(
         tuple(pod.name for pod in request.pods if not pod.deleting),
         obs.lane.anchor, obs.lane.anchor_uid, obs.pool.deleting,
         _update(request, earlier), [each.placeholder for each in earlier],
-        (hash(request), obs.now, obs.policies, len(later), must_end_sync(obs, decision))
-        if later else None,
+        (
+            hash(request), obs.now, obs.policies, obs.examined, len(later), vars(lists),
+            len(stop_remaining_lanes(lanes, (*earlier, decision))),
+        ) if later else None,
     )  # fmt: skip
     key = repr(rests_on)
     found = _PLANS.get(key)
@@ -150,7 +189,8 @@ def _plan(
             update,
             request=request,
             earlier=earlier,
-            later=tuple(later),
+            lanes=tuple(lanes),
+            lists=lists,
         )
     return found
 
@@ -184,7 +224,7 @@ def write_old(state: State, flight: Flight) -> State:
     """The pass that timed out sends its next write; nobody waits for its answer."""
     state, flight = _write(state, flight)
     while not flight.jobs and flight.plan.later:
-        flight = _next_lane(state, flight)
+        state, flight = _next_lane(state, flight)
     return state._replace(old=flight if flight.jobs else None)
 
 
@@ -197,7 +237,7 @@ def _written(state: State, flight: Flight) -> State:
         made = _MADE[key] = _made(plan, flight.stopped or plan.decision)
     held = flight.held | {pod.name for pod in made.fresh if judge.may_create(state, pod)}
     if plan.later:
-        return _turn(state, _next_lane(state, flight._replace(held=held)))
+        return _turn(*_next_lane(state, flight._replace(held=held)))
     done = flight._replace(
         stage=ANSWERED, update=made.update, listed=made.listed, fresh=made.fresh, stopped=None,
         held=held,

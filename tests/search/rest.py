@@ -9,14 +9,15 @@ from operator import attrgetter
 from typing import Final
 
 from hooks import names
-from hooks.rotation.reconcile import decide
+from hooks.cluster.lists import SharedLists
+from hooks.sync.deciding import decide_lane
 from tests.search import passes
 from tests.search.around import delete_pool, helpful
 from tests.search.hands import CLOCK, LAST, reads
 from tests.search.judge import FROZEN, left
 from tests.search.promises import expect
 from tests.search.safety_judge import is_halted, synced
-from tests.search.state import ANSWERED, WRITING, State, after, shown
+from tests.search.state import ANSWERED, NO_RESULTS, WRITING, State, after, shown
 from tests.search.things import noted
 
 CONSTANT: Final = 10
@@ -27,10 +28,12 @@ LONGEST: Final = 90
 
 def core(state: State) -> State:
     """The world alone: every cache is up to date, and nothing is in flight."""
-    return state._replace(flight=None, old=None, before=shown(state))
+    return state._replace(flight=None, old=None, before=shown(state), remembered=NO_RESULTS)
 
 
-_OF_THE_CORE: Final = attrgetter(*sorted(set(State._fields) - {"flight", "old", "before"}))
+_OF_THE_CORE: Final = attrgetter(
+    *sorted(set(State._fields) - {"flight", "old", "before", "remembered"})
+)
 
 
 def core_key(state: State) -> int:
@@ -102,7 +105,7 @@ def _at_rest(state: State) -> None:
     # A halted NodePool keeps reading its workloads, because their recovery causes no sync.
     if state.pool is not None and not state.pool.deleting and not is_halted(state.pool):
         reader = reads(state)
-        decide(passes.observation(state, shown(state)), reader)
+        decide_lane(passes.observation(state, shown(state)), reader, SharedLists())
         expect(holds=not reader.api.looked_at, promise="L2: a steady state asks")
 
 

@@ -6,9 +6,12 @@ stale cache shows, and a pass that rested on the NodePool's version loses its cl
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
+from hooks.cluster.lists import SharedLists
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.writes import Write
@@ -24,12 +27,27 @@ class Job(Interned):
         self.write = write
 
 
+class Results(Interned):
+    """What the hook server remembers of the Nodes that it has checked."""
+
+    def __init__(self, _key: str, examined: Mapping[str, NodeCheckResult]) -> None:
+        self.examined = examined
+
+
+def results_of(examined: Mapping[str, NodeCheckResult]) -> Results:
+    return Results(repr(sorted(examined.items())), examined)
+
+
+NO_RESULTS = results_of({})
+
+
 class Plan(Interned):
     """What becomes of a pass when its writes have landed: everything that its answer rests on.
 
     ``update``: the annotations that the answer changes on the NodePool as the request showed it.
     ``observed``: name and UID of each placeholder of the request.
     ``earlier``, ``later``: what the lanes before this one answer, and those whose turn is to come.
+    ``lists``: what the later lanes need not list again.
     """
 
     def __init__(
@@ -42,12 +60,15 @@ class Plan(Interned):
         *,
         request: Groups,
         earlier: tuple[Decision, ...],
-        later: tuple[Observation, ...],
+        lanes: tuple[Observation, ...],
+        lists: SharedLists,
     ) -> None:
         self.decision = decision
         self.obs = obs
         self.earlier = earlier
-        self.later = later
+        self.lanes = lanes
+        self.later = lanes[len(earlier) + 1 :]
+        self.lists = lists
         self.request = request
         self.observed = observed
         self.update = update
@@ -116,6 +137,7 @@ class State(NamedTuple):
     """Whether a rotation has moved Pods onto a revision that may not have been proven."""
     jobs: tuple[Thing, ...] = ()
     """The Pods of Jobs that have not finished."""
+    remembered: Results = NO_RESULTS
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

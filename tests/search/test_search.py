@@ -184,6 +184,14 @@ def test_which_nodes_are_rotated_while_no_pod_moves_or_starts(
     assert [lane.anchor for lane in state.pool.value.active_lanes] == anchors
 
 
+def test_the_search_includes_a_pass_that_remembers_why_it_skipped_a_node() -> None:
+    beginning = _named("a degraded workload")
+    steps = ("a pass begins", "a pass begins with remembered results")
+    first, second = again(beginning, steps)
+    assert list(second.state.remembered.examined) == [uid_of("old")]
+    assert first.state.remembered.examined == {}
+
+
 def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> None:
     """The soak ends between the two syncs of the rollback, and with it the reason for the wait."""
     short_timeout = rules(safety=SAFETY, cooldownAfter="0s", parallelism=2, readyTimeout="5m")

@@ -14,12 +14,12 @@ from typing_extensions import override
 
 from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.protocol.errors import ShapeError
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.observation import Observation
 from hooks.settings import Settings, read_settings
-from hooks.sync.deciding import Decider
 from hooks.sync.deployment import DeploymentSync
 from hooks.sync.nodepool import NodePoolSync
 from hooks.sync.rotationpolicy import sync
@@ -54,9 +54,9 @@ class Watched(NodePoolSync):
 
     @override
     def decide_and_apply(
-        self, obs: Observation, api: Api, request_id: str, decider: Decider
+        self, obs: Observation, api: Api, request_id: str, shared: SharedLists
     ) -> Decision:
-        self.decided += (super().decide_and_apply(obs, api, request_id, decider),)
+        self.decided += (super().decide_and_apply(obs, api, request_id, shared),)
         return self.decided[-1]
 
     def decision(self) -> Json:

@@ -12,6 +12,7 @@ from typing import Final
 from typing_extensions import override
 
 from hooks import names
+from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.verbs import Api
 from hooks.rotation.model.decision import Decision
@@ -31,7 +32,6 @@ from hooks.rotation.model.writes import (
     Write,
 )
 from hooks.rotation.reconcile import decide
-from hooks.sync.deciding import Decider
 from hooks.sync.nodepool import NodePoolSync
 from tests.support.mishaps import EVENT, Journey, Run
 from tests.support.stage import CLIENT
@@ -97,13 +97,13 @@ class Noted(NodePoolSync):
 
     @override
     def decide_and_apply(
-        self, obs: Observation, api: Api, request_id: str, decider: Decider
+        self, obs: Observation, api: Api, request_id: str, shared: SharedLists
     ) -> Decision:
         own, earlier = decide(obs, ApiReader(api, self.settings.namespace)), self.decided
         self.decided = (
             own if earlier is None else replace(earlier, writes=earlier.writes + own.writes)
         )
-        return super().decide_and_apply(obs, api, request_id, decider)
+        return super().decide_and_apply(obs, api, request_id, shared)
 
 
 def record(journey: Journey) -> tuple[Run, list[Passed]]:

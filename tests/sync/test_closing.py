@@ -182,9 +182,9 @@ def test_skipped_nodes_delay_no_turn_and_each_sync_reads_only_a_few() -> None:
     for host in world.nodes[:-1]:
         host["metadata"]["annotations"][names.DO_NOT_DISRUPT] = names.TRUE
     run = started(world, BEFORE_THE_WINDOW)
-    assert sync(run, seconds=40) == []
+    assert sync(run, seconds=2) == []
     assert sum(read.startswith("get nodes") for read in run.cluster.reads) == MAX_NODE_READS
-    assert sync(run, 2, seconds=40) == ["n49"]
+    assert sync(run, 2, seconds=2) == ["n49"]
 
 
 def test_a_skipped_node_in_the_middle_of_the_queue_gives_its_turn_to_the_next() -> None:

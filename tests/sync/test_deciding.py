@@ -1,32 +1,29 @@
-"""A rotation that only waits reuses earlier reads, and an outdated copy never changes anything."""
+"""A decision depends on the request, this sync's reads and the clock, and on no read that is older."""
 
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
 import pytest
 
-from hooks import names
-from hooks.cluster.errors import Unavailable
-from hooks.cluster.memory import MAX_OBJECTS, CopyStore, LaneReads, ReadMemory, Subject, Trust
-from hooks.cluster.reader import ApiReader
-from hooks.protocol.nodepool_request import parse_sync
-from hooks.rotation.model.decision import Step
-from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.reconcile import decide
-from hooks.rotation.state.lanes import lanes_to_sync
-from hooks.sync.deciding import Decider
-from hooks.sync.observe import observe
+from hooks.rotation.selection import select
+from hooks.sync.examined import ExaminedCache
+from hooks.sync.superseded import SupersededRequests
+from tests.forecast.dumps import KEPT, node, pod, policy, pool
+from tests.rotation.test_ahead import observe
+from tests.support import safety_journeys as safety
 from tests.support.calls import Watched, live_of, settings_from
 from tests.support.fixtures import NODEPOOL, Fixture, load, made, paths
-from tests.support.live import EVENING, NODE, POD, Json
+from tests.support.live import BUDGET, CLAIM, NODE, POD, Json
+from tests.support.mishaps import Journey, Run
+from tests.support.world import policy as scene_policy
 
 AWAITS_A_DAEMON = "daemon-set-is-not-ready-on-the-successor"
-POLL = "list pods node-new"
 
 
 class Server:
@@ -46,9 +43,6 @@ class Server:
         self.sync(after)
         return sorted(self.live.reads)
 
-    def observation(self) -> Observation:
-        return observe(parse_sync(self.fixture.body), self.now, self.hook.settings, {})
-
     def make_daemon_ready(self) -> None:
         for condition in self.live.objects[POD]["default/agent-new"]["status"]["conditions"]:
             condition["status"] = "True"
@@ -65,36 +59,26 @@ def waiting() -> Server:
     return server
 
 
-def test_a_poll_reads_only_what_it_waits_for_until_the_copies_expire(waiting: Server) -> None:
-    assert [waiting.reads(after=2) for _ in range(4)] == [[POLL]] * 4
-    assert waiting.reads(after=2) == [POLL, "list pods node-old"]
-    assert len(waiting.reads(after=50)) == 6
+def test_every_sync_of_a_waiting_rotation_reads_what_a_new_process_would(waiting: Server) -> None:
+    new = Server(waiting.fixture).reads()
+    assert [waiting.reads(after=seconds) for seconds in (0, 0.5, 2, 10)] == [new] * 4
 
 
-def test_a_sync_between_two_polls_reads_nothing_and_does_not_delay_the_next(
-    waiting: Server,
-) -> None:
+def test_the_next_sync_sees_a_change_however_soon_it_comes(waiting: Server) -> None:
     waiting.sync(after=2)
     waiting.make_daemon_ready()
-    assert (waiting.sync(after=0.5)["resyncAfterSeconds"], waiting.live.reads) == (1.5, [])
-    waiting.sync(after=1.5)
+    waiting.sync(after=0.1)
     assert waiting.step is Step.DECIDE_DELETE
 
 
-def test_lanes_that_share_a_read_do_not_make_a_long_drain_poll() -> None:
+def test_a_long_drain_does_not_poll() -> None:
     server = Server(load(NODEPOOL, "unevicted-pod-is-not-broken-by-the-drain"))
     annotations = server.fixture.request["object"]["metadata"]["annotations"]
     annotations |= server.sync().get("annotations", {})
-    assert len(lanes_to_sync(server.observation())) == 2
-    assert server.sync(after=60)["resyncAfterSeconds"] == 60
-    # A sync in between uses copies, so it polls until the last of them has expired.
-    delays = [1]
-    while sum(delays) <= 10:
-        delays.append(server.sync(after=delays[-1])["resyncAfterSeconds"])
-    assert delays[-1] == 60
+    assert [server.sync(after)["resyncAfterSeconds"] for after in (60, 1)] == [60, 60]
 
 
-def test_a_copy_hides_no_crash_during_a_soak() -> None:
+def test_a_crash_between_two_syncs_of_a_soak_is_seen() -> None:
     server = Server(load(NODEPOOL, "pod-fails-during-the-soak"))
     (ready,) = server.live.objects[POD]["default/web-4"]["status"]["conditions"]
     ready |= {"status": "True", "lastTransitionTime": "2026-11-29T20:12:00Z"}
@@ -104,101 +88,91 @@ def test_a_copy_hides_no_crash_during_a_soak() -> None:
     assert server.sync(after=1) == server.fixture.expected["answer"]
 
 
-def test_a_decision_that_acts_reads_the_same_as_a_new_process(waiting: Server) -> None:
-    new = Server(waiting.fixture)
-    for server in (new, waiting):
-        server.make_daemon_ready()
-    assert waiting.reads(after=0.1) == new.reads(after=0.1)
-    assert waiting.step is Step.DECIDE_DELETE
-
-
 def test_a_change_that_the_request_lacks_prevents_the_decision_to_delete(waiting: Server) -> None:
     waiting.make_daemon_ready()
     waiting.live.objects[NODE]["node-new"]["spec"]["unschedulable"] = True
     assert "annotations" not in waiting.sync(after=2)
 
 
-def test_an_object_is_read_again_if_the_request_has_another_version_or_lacks_it(
-    waiting: Server,
-) -> None:
-    related = waiting.fixture.request["related"]
-    related[names.NODE_GROUP]["node-new"]["metadata"]["resourceVersion"] = "7"
-    del related[names.NODECLAIM_GROUP]["new"]
-    assert waiting.reads() == ["get nodeclaims new", "get nodes node-new", POLL]
+def _second_lane_after_a_canary() -> Run:
+    """Return a run in which the canary's old node is gone, and the second lane waits to delete its own."""
+    world = safety.unproven(safety.two_lanes())
+    world.policies = [scene_policy(parallelism=2, safety={"canarySoak": "30s"})]
+    run = Run(Journey("two lanes", lambda: world))
+    while "old" in run.cluster.objects[CLAIM]:
+        run.round()
+    # A successor that had been Ready for minutes would end the halt at once.
+    second = run.cluster.objects[NODE]["node-new-1"]
+    second["status"]["conditions"][0]["lastTransitionTime"] = second["metadata"][
+        "creationTimestamp"
+    ]
+    return run
 
 
-def test_no_copy_is_used_after_a_failed_sync_or_a_step_back_in_time(waiting: Server) -> None:
-    def fail(_verb: str, _name: str) -> None:
-        raise Unavailable("503")
-
-    waiting.live.fault = fail
-    with pytest.raises(Unavailable):
-        waiting.sync()
-    waiting.live = live_of(waiting.fixture)
-    assert len(waiting.reads()) == len(waiting.reads(after=-1)) == 6
+def _has_deleted_other(run: Run) -> bool:
+    claim = run.cluster.objects[CLAIM].get("other")
+    return claim is None or "deletionTimestamp" in claim["metadata"]
 
 
-def test_a_node_that_is_skipped_right_after_a_rotation_is_polled_with_few_reads() -> None:
+def test_a_canary_that_turns_not_ready_at_any_time_stops_the_delete_of_the_other_lane() -> None:
+    undisturbed, syncs = _second_lane_after_a_canary(), 0
+    while not _has_deleted_other(undisturbed):
+        undisturbed.round()
+        syncs += 1
+    assert syncs > 3
+    for before_the_failure in range(syncs):
+        run = _second_lane_after_a_canary()
+        for _ in range(before_the_failure):
+            run.round()
+        safety.successor_is("False")(run)
+        for _ in range(10):
+            run.round()
+        assert (_has_deleted_other(run), safety.HALT_IS_REPORTED(run.cluster)) == (False, True), (
+            before_the_failure
+        )
+
+
+@pytest.mark.parametrize("after", [60, -1])
+def test_a_blocker_is_forgotten_after_a_minute_or_a_step_back_in_time(after: int) -> None:
     server = Server(load(NODEPOOL, "closed-pdb-skips-the-node"))
-    request = server.fixture.request
-    request["object"]["metadata"]["annotations"][names.LAST_ROTATION_AT] = server.fixture.now
-    policy = request["related"][names.ROTATIONPOLICY_GROUP]["api"]
-    policy["spec"].setdefault("surge", {})["cooldownAfter"] = "0s"
-    everything = server.reads()
-    assert server.reads(after=2) == ["list nodepools", "list poddisruptionbudgets", "list pods"]
-    # At other times the result is cached for longer, and so it rests on live reads.
-    del request["object"]["metadata"]["annotations"][names.LAST_ROTATION_AT]
-    assert server.reads(after=2) == everything
+    server.sync()
+    server.live.objects[BUDGET].clear()
+    server.live.objects[POD]["default/web-2"]["status"] = server.live.objects[POD]["default/web-1"][
+        "status"
+    ]
+    assert server.reads(after=1) == ["list nodepools"]
+    server.sync(after - 1)
+    assert server.step is Step.START
 
 
-@pytest.mark.parametrize("another_lane_acts", [False, True])
-def test_the_last_lane_needs_confirmed_copies_once_another_lane_acts(
-    another_lane_acts: bool,
+def test_a_slow_search_reaches_the_end_of_a_long_queue_without_prolonging_any_result(
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    server, starting = (
-        Server(load(NODEPOOL, AWAITS_A_DAEMON)),
-        Server(load(NODEPOOL, "recreate-starts")),
+    monkeypatch.setattr(select, "MAX_NODE_READS", 1)
+    blocked = [f"n{number:02}" for number in range(40)]
+    obs, fleet = observe(
+        "2h",
+        policy(),
+        pool(),
+        *(node(name, "30h") for name in blocked),
+        *(pod(name, name, KEPT) for name in blocked),
+        node("last", "31h"),
     )
-    obs, reader = server.observation(), ApiReader(server.live, names.NAMESPACE)
-    decider = Decider(ReadMemory(obs, {}), server.hook.events)
-    if another_lane_acts:
-        decider.decide(starting.observation(), ApiReader(starting.live, names.NAMESPACE))
-    decider.decide(obs, reader)
-    server.live.reads.clear()
-    decider.decide(obs, reader)
-    assert ("list pods node-old" in server.live.reads) is another_lane_acts
+    cache = ExaminedCache()
 
+    def sync(seconds: int) -> Decision:
+        now = obs.now + timedelta(seconds=seconds)
+        decision = decide(replace(obs, now=now, examined=cache.known(now)), fleet)
+        cache.remember(decision.examined, now)
+        return decision
 
-def _with_copies(fixture: Fixture, earlier: Fixture) -> Server:
-    """Return a server for ``fixture`` that has copies of all that the API server had in ``earlier``."""
-    server = Server(fixture)
-    obs = server.observation()
-    with server.hook.copies.lend(obs) as memory:
-        reader = ApiReader(live_of(earlier), obs.namespace, reads=LaneReads(memory, Trust.NONE))
-        for lane in lanes_to_sync(obs):
-            decide(lane, reader)
-        for claim in obs.claims:
-            reader.claim(claim.name)
-            reader.node(claim.node_name)
-            reader.pods_on(claim.node_name)
-    return server
-
-
-def test_the_delete_guard_uses_no_copy() -> None:
-    fixture = load(NODEPOOL, "delete-ends-the-pass")
-
-    def calls_of(server: Server) -> list[str]:
-        calls: list[str] = []
-        server.live.fault = lambda verb, name: calls.append(f"{verb} {name}")
-        server.sync()
-        return calls
-
-    cold = calls_of(Server(fixture))
-    from_the_patch = cold[cold.index("patch nodeclaims old") :]
-    assert {"get nodeclaims old", "get nodes node-new", "delete nodeclaims old"} < set(
-        from_the_patch
-    )
-    assert calls_of(_with_copies(fixture, fixture)) == ["get nodepools api", *from_the_patch]
+    decisions = [sync(seconds) for seconds in range(0, 82, 2)]
+    reads = [key for each in decisions for key in each.examined if not key.startswith("position/")]
+    assert (reads, decisions[-1].step, decisions[-1].claim) == (blocked, Step.START, "last")
+    assert blocked[10] not in cache.known(obs.now + timedelta(seconds=80))
+    # The next search begins with the most urgent node again.
+    again = sync(82)
+    assert blocked[0] in again.examined
 
 
 def _told(name: str) -> Json:
@@ -215,37 +189,17 @@ def _told(name: str) -> Json:
         if _told(name).keys() & {"live", "troubles", "raises"} == {"live"}
     ],
 )
-def test_copies_from_before_a_change_can_only_prolong_a_wait(name: str) -> None:
+def test_a_sync_that_saw_the_cluster_a_minute_earlier_changes_no_decision(name: str) -> None:
     fixture = load(NODEPOOL, name)
-    earlier = made(NODEPOOL, name, _told(name) | {"live": {}})
-    # A fixture gives a changed Node a new version only if the Node is in the request.
-    for key, node in earlier.live.get(NODE, {}).items():
-        if (
-            node != fixture.live[NODE].get(key)
-            and names.SURGE_FOR not in node["metadata"]["labels"]
-        ):
-            node["metadata"]["resourceVersion"] = "1"
-    server = _with_copies(fixture, earlier)
-    answer, expected = server.sync(), fixture.expected
-    unexpected = [w for w in server.live.writes if w not in expected["writes"]]
-    # The step `delete` marks the NodeClaim before its guard refuses, and the next sync undoes that.
-    assert [[op["value"] for op in write["ops"][1:]] for write in unexpected] in (
-        [],
-        [["draining"]],
-    )
-    assert answer.get("annotations") in (None, expected["answer"].get("annotations"))
-    assert all(
-        pod in expected["answer"]["attachments"] for pod in answer["attachments"] if "spec" in pod
-    )
+    server = Server(made(NODEPOOL, name, _told(name) | {"live": {}}))
+    server.sync(after=-60)
+    server.fixture, server.live = fixture, live_of(fixture)
+    # A request that the NodePool has outlived since that response would get no decision at all.
+    server.hook.superseded = SupersededRequests()
+    new = Server(fixture)
+    assert server.sync(after=60) == new.sync()
+    assert _without_events(server.live.writes) == _without_events(new.live.writes)
 
 
-def test_the_copies_of_one_nodepool_and_of_the_process_are_bounded() -> None:
-    store = CopyStore()
-    pools = [Observation(datetime.fromisoformat(EVENING), Pool(name, uid=name)) for name in "xyz"]
-    for obs in pools:
-        with store.lend(obs) as memory:
-            for node in "aabc":
-                memory.keep((Subject.PODS_ON_NODE, node), (Pod("web"),) * (MAX_OBJECTS // 4))
-    for obs, kept in zip(pools, ([], ["a", "b"], ["a", "b"]), strict=True):
-        with store.lend(obs) as memory:
-            assert [node for _, node in memory.copies] == kept
+def _without_events(writes: list[Json]) -> list[Json]:
+    return [write for write in writes if "reason" not in write]

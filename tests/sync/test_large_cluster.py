@@ -26,8 +26,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.workloads import workloads_of
-from hooks.sync import nodepool
-from hooks.sync.deciding import Decider
+from hooks.sync import deciding, nodepool
 from simulator.cluster.controller import Pace
 from tests.scenarios.apps import budget_over
 from tests.scenarios.hard_pools import Pools
@@ -61,11 +60,11 @@ class Case:
         class Hook(Watched):
             @override
             def decide_and_apply(
-                self, obs: Observation, api: Api, request_id: str, decider: Decider
+                self, obs: Observation, api: Api, request_id: str, shared: SharedLists
             ) -> Decision:
-                case.shared = decider.shared
+                case.shared = shared
                 before()
-                return super().decide_and_apply(obs, api, request_id, decider)
+                return super().decide_and_apply(obs, api, request_id, shared)
 
         now = datetime.fromisoformat(self.fixture.now)
         hook = Hook(settings_from(self.fixture.settings), self.live.within, lambda: now)
@@ -249,7 +248,7 @@ def test_too_many_pdbs_fail_the_sync_and_delete_nothing(monkeypatch: pytest.Monk
 def test_lanes_beyond_the_limit_of_delete_decisions_finish_in_later_syncs(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(nodepool, "MAX_DELETE_DECISIONS", 2)
+    monkeypatch.setattr(deciding, "MAX_DELETE_DECISIONS", 2)
     decided: list[int] = []
     render = nodepool.render
 

@@ -1,14 +1,19 @@
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
+from inspect import signature
+from pathlib import Path
 from typing import TypeVar
 
+import hooks
 from hooks.protocol.nodepool_request import SyncRequest, parse_sync
-from hooks.rotation.model.blockers import NodeCheckResult
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.checks.candidate import PoolSituation
+from hooks.rotation.model.observation import Observation, RotationSettings
 from hooks.rotation.model.pods import Pod
-from hooks.sync.observe import observe
+from hooks.rotation.model.writes import DeleteRotatedClaim
+from hooks.sync.observe import observe_request
 from tests.protocol.recorded import body, syncs
 from tests.support.calls import settings_from
 
@@ -31,7 +36,7 @@ def seen(request: SyncRequest, *, suspended: bool = False) -> Observation:
         namespace=NAMESPACE,
         placeholder_image="registry.example/pause:1",
     )
-    return observe(request, NOW, settings, {"uid-1": NodeCheckResult(workloads=frozenset({"web"}))})
+    return observe_request(request, NOW, settings)
 
 
 def test_everything_of_the_request_and_the_settings_is_there() -> None:
@@ -44,16 +49,32 @@ def test_everything_of_the_request_and_the_settings_is_there() -> None:
         claims=tuple(sorted(request.claims, key=lambda claim: claim.name)),
         nodes=tuple(sorted(request.nodes, key=lambda node: node.name)),
         placeholders=request.placeholders,
-        suspended=True,
-        namespace=NAMESPACE,
-        image="registry.example/pause:1",
-        examined={"uid-1": NodeCheckResult(workloads=frozenset({"web"}))},
+        pre_pull_pods=(),
+        settings=RotationSettings(
+            suspended=True, namespace=NAMESPACE, image="registry.example/pause:1"
+        ),
+        lane_number=1,
+        last_turn=True,
+        examined={},
+        emitted_events=(),
+        none_missing_at=None,
     )
     assert (len(observation.claims), len(observation.nodes), len(observation.placeholders)) == (
         6,
         2,
         1,
     )
+
+
+def test_one_function_builds_all_observations_and_can_forget_no_field() -> None:
+    root = Path(hooks.__file__).parents[1]
+    sources = [
+        p for each in ("hooks", "forecast", "noderotation") for p in (root / each).rglob("*.py")
+    ]
+    builders = [p.name for p in sources for _ in re.findall(r"\bObservation\(", p.read_text())]
+    assert builders == ["observation.py"]
+    for value in (Observation, DeleteRotatedClaim, PoolSituation):
+        assert all(each.default is each.empty for each in signature(value).parameters.values())
 
 
 def turned(things: tuple[T, ...], first: int, step: int) -> tuple[T, ...]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from datetime import datetime, timedelta
+from functools import partial
 
 import pytest
 from structlog.testing import capture_logs
@@ -251,10 +252,21 @@ def test_a_node_that_is_refused_is_not_read_again_at_each_pass() -> None:
     assert (hook(fixture.body, deadline=0.0), live.reads) == (first, [])
 
 
-def test_a_failure_is_for_want_of_capacity_only_if_there_was_a_placeholder() -> None:
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_rejected_placeholder_is_no_failure_for_want_of_capacity(restarts: bool) -> None:
     live, now = Live(pending().live()), datetime.fromisoformat(NOW)
-    hook = NodePoolSync(settings_from({}), live.within, lambda: now)
+    rejection = {
+        "metadata": {"name": "a", "namespace": "default"},
+        "reason": "SyncError",
+        "regarding": {"uid": pending().request()["object"]["metadata"]["uid"]},
+        "deprecatedLastTimestamp": NOW,
+        "note": "Sync error: can't reconcile children for NodePool /api: denied",
+    }
+    live.objects["events"] = {"default/a": rejection}
+    new_server = partial(NodePoolSync, settings_from({}), live.within, lambda: now)
+    hook = new_server()
     for world in (_frozen_at_first(pending()), pending()):
         hook(json.dumps(world.request()).encode(), deadline=0.0)
         now += timedelta(minutes=5)
+        hook = new_server() if restarts else hook
     assert live.objects["nodeclaims"]["old"]["metadata"]["annotations"][names.OTHER_FAILURES] == "1"

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
+from types import MappingProxyType
 from typing import Self
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
-from hooks.rotation.model.blockers import NodeCheckResult, load_key
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
 from hooks.rotation.model.nodepool import Pool
@@ -30,6 +31,7 @@ from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.due import is_due_without_drift
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY
@@ -68,9 +70,23 @@ class PoolSituation:
     records its rotation, or None.
     """
 
-    def __init__(self, obs: Observation, policy: Policy, still_drains: str | None = None) -> None:
-        self.policy, self.still_drains, self.suspended = policy, still_drains, obs.suspended
-        self.now, self.pool, self.lane = obs.now, obs.pool, obs.lane
+    # No argument has a default, so that the delete guard cannot miss a fact that is added here.
+    def __init__(
+        self,
+        now: datetime,
+        pool: Pool,
+        policy: Policy,
+        *,
+        lane: Lane,
+        suspended: bool,
+        still_drains: str | None,
+    ) -> None:
+        self.now = now
+        self.pool = pool
+        self.policy = policy
+        self.lane = lane
+        self.suspended = suspended
+        self.still_drains = still_drains
         self.rotated_claim = self.lane.anchor
         """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
@@ -96,7 +112,11 @@ class PoolSituation:
 
 
 class Situation(PoolSituation):
-    """A NodePool's situation with its NodeClaims. The Nodes named in ``opted_out`` need no rotation."""
+    """A NodePool's situation with its NodeClaims.
+
+    The Nodes named in ``opted_out`` need no rotation. ``loads`` has what is known about the Pods of each
+    NodeClaim's Node, by the NodeClaim's name.
+    """
 
     def __init__(
         self,
@@ -104,15 +124,28 @@ class Situation(PoolSituation):
         policy: Policy,
         still_drains: str | None = None,
         opted_out: Container[str] = (),
+        loads: Mapping[str, Queued] = MappingProxyType({}),
     ) -> None:
-        super().__init__(obs, policy, still_drains)
-        self.obs, self._opted_out = obs, opted_out
+        super().__init__(
+            obs.now,
+            obs.pool,
+            policy,
+            lane=obs.lane,
+            suspended=obs.settings.suspended,
+            still_drains=still_drains,
+        )
+        self.obs = obs
+        self.loads = loads
+        self._opted_out = opted_out
 
-    def knowing(self, loads: Mapping[str, NodeCheckResult]) -> Situation:
-        """Return the situation with the loads of more Nodes, which change the plan but not the backlog."""
-        obs = replace(self.obs, examined={**self.obs.examined, **loads})
-        informed = Situation(obs, self.policy, self.still_drains, self._opted_out)
-        informed.backlog, informed.contested = self.backlog, self.contested
+    def knowing(self, loads: Mapping[str, Queued]) -> Situation:
+        """Return the situation with the given loads, which change the plan but not the backlog."""
+        if not loads:
+            return self
+        informed = Situation(self.obs, self.policy, self.still_drains, self._opted_out, loads)
+        informed.timetable = self.timetable
+        informed.backlog = self.backlog
+        informed.contested = self.contested
         return informed
 
     @lazy
@@ -139,12 +172,7 @@ class Situation(PoolSituation):
         """The plan for rotating NodeClaims before they are due. It is empty without ``rotateAhead``."""
         if not self.plans_ahead:
             return NOTHING_AHEAD
-        known = self.obs.examined
-        loads = (
-            Queued(claim, load.slow_drain, load.workloads)
-            for claim in (self.contested if known else ())
-            if (load := known.get(load_key(claim.uid)))
-        )
+        loads = loads_of(self.contested, self.loads) if self.loads else []
         return ahead_of(self.backlog.with_loads(loads))
 
     @lazy

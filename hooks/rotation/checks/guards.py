@@ -22,7 +22,6 @@ from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
@@ -159,8 +158,14 @@ def _readiness_refusal(
     lane = pool.lane_of(claim.name)
     if lane.abort == claim.name:
         return Reason.ABORTED
-    obs = Observation(write.now, pool, suspended=write.suspended, lane_number=lane.number)
-    situation = PoolSituation(obs, write.policy, write.still_drains)
+    situation = PoolSituation(
+        write.now,
+        pool,
+        write.policy,
+        lane=lane,
+        suspended=write.suspended,
+        still_drains=write.still_drains,
+    )
     if write.mode is not Mode.SURGE:
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
     else:
@@ -169,12 +174,25 @@ def _readiness_refusal(
         )
     if refusal is not None:
         return refusal
+    # The halt for such a failure reaches the NodePool only in a response, too late for this delete.
+    if write.policy.safety.enforce and _watched_successor_has_failed(reader, pool):
+        return Reason.AWAITING_CANARY
     found = find_delete_objection(reader, write, pool, claim)
     if found is not None:
         return found.reason
     # The `active-rotation-state: draining` annotation is checked last. If only that annotation is missing,
     # the `resume-delete` step restores it.
     return None if lane.delete_decided else Reason.DECISION_MISSING
+
+
+def _watched_successor_has_failed(reader: Reader, pool: Pool) -> bool:
+    """Return whether the new node of a canary has turned NotReady since the canary was verified."""
+    if pool.last_verified is None:
+        return False
+    node = reader.node(pool.last_verified.successor)
+    if node is None or node.ready:
+        return False
+    return not is_being_removed(node, read_claim_of_node(reader, node, None))
 
 
 def claim_guard(

@@ -52,7 +52,9 @@ def _wait_ends(
     pool: Pool, policy: Policy, workloads: frozenset[str], at: datetime
 ) -> Iterator[datetime | None]:
     """Yield the end of each wait that kept the NodePool from starting at ``at``, or None if it has no end."""
-    situation = PoolSituation(Observation(at, pool), policy)
+    situation = PoolSituation(
+        at, pool, policy, lane=pool.lane(1), suspended=False, still_drains=None
+    )
     for check in (window_is_open, not_excluded, not_frozen):
         blocker = check(situation)
         yield None if blocker is None else blocker.until

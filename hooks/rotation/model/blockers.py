@@ -59,11 +59,6 @@ def polled(reason: Reason, again_at: datetime, detail: str) -> StartBlocker:
     return StartBlocker(reason, again_at, detail, is_polled=True)
 
 
-def load_key(uid: str) -> str:
-    """Return the key under which the workloads of a NodeClaim's Node are cached for ``rotateAhead``."""
-    return f"load/{uid}"
-
-
 @dataclass(frozen=True, slots=True)
 class NodeCheckResult:
     """The result of checking whether a NodeClaim's Node can be rotated now.
@@ -81,9 +76,9 @@ class NodeCheckResult:
     closing: ClosingCheck | None = None
     """Whether the Node may be closed. Such a result has its own key in the cache, and no other field."""
     slow_drain: bool = False
-    """Whether a Pod cannot be evicted. Only the result under :func:`load_key` has this field."""
-    keep_until: datetime | None = None
-    """How long the result is cached, if that is longer than a minute. Such a result never skips a node."""
+    """Whether a Pod cannot be evicted. Only the results of :mod:`hooks.rotation.selection.loads` set this."""
+    resume_at: str | None = None
+    """The NodeClaim at which an unfinished search continues. Such a result has its own key too."""
 
     @property
     def recheck_at(self) -> datetime | None:

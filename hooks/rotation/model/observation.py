@@ -1,11 +1,16 @@
-"""Defines the input of a NodePool sync."""
+"""Defines the input of a NodePool sync, and the only function that builds it.
+
+No field has a default. When a field is added, the type checker therefore reports :func:`observe`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from operator import attrgetter
 
+from hooks import names
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
@@ -15,39 +20,84 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 
 
 @dataclass(frozen=True, slots=True)
+class RotationSettings:
+    """The hook server's settings that affect rotations. The defaults are those of the server."""
+
+    suspended: bool = False
+    """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
+    namespace: str = names.NAMESPACE
+    image: str = "registry.k8s.io/pause:3.10"
+    placeholder_labels: Mapping[str, str] = field(default_factory=dict)
+    placeholder_annotations: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Observation:
     """The inputs of one NodePool sync: the objects that Metacontroller sent, the settings and the time."""
 
     now: datetime
     pool: Pool
-    policies: tuple[Policy | InvalidPolicy, ...] = ()
-    claims: tuple[Claim, ...] = ()
-    nodes: tuple[Node, ...] = ()
+    policies: tuple[Policy | InvalidPolicy, ...]
+    claims: tuple[Claim, ...]
+    nodes: tuple[Node, ...]
     """The Nodes that Metacontroller sent, which have noderotation's ``surge-for`` or ``closed`` label."""
-    placeholders: tuple[Pod, ...] = ()
-    pre_pull_pods: tuple[Pod, ...] = ()
-    suspended: bool = False
-    """Whether the ``NODEROTATION_SUSPEND`` setting prevents new rotations from starting."""
-    namespace: str = "node-rotation-system"
-    image: str = "registry.k8s.io/pause:3.10"
-    placeholder_labels: Mapping[str, str] = field(default_factory=dict)
-    placeholder_annotations: Mapping[str, str] = field(default_factory=dict)
-    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
-    """The cached check results of NodeClaims that were skipped within the last minute, by UID.
-
-    A cached result can only make the sync skip a NodeClaim. It never allows a rotation to start.
-    """
-    # The last time at which this rotation's placeholder Pod either existed or was not requested. The time
-    # is kept only in the hook server's memory.
-    none_missing_at: datetime | None = None
-    """The time from which to measure how long the placeholder Pod has been missing, or None if unknown."""
-    lane_number: int = 1
+    placeholders: tuple[Pod, ...]
+    pre_pull_pods: tuple[Pod, ...]
+    settings: RotationSettings
+    lane_number: int
     """The lane that this part of the sync decides for. A sync takes the NodePool's lanes in turn."""
-    # The work that concerns the whole NodePool is done together with the last rotation.
-    last_turn: bool = True
-    """Whether this is the last of the NodePool's concurrent rotations that the sync processes."""
+    last_turn: bool
+    """Whether this is the sync's last lane, which also does the work that concerns the whole NodePool."""
+
+    # The remaining fields come from the hook server's memory, and are empty after a restart.
+    examined: Mapping[str, NodeCheckResult]
+    """The results of checking Nodes within the last minute. The key of a skipped NodeClaim is its UID.
+
+    Before a Node is rotated, closed or reopened, the sync always reads that Node again.
+    """
+    emitted_events: Container[str]
+    """The names of Events that already exist, so that their causes need not be read again."""
+    none_missing_at: datetime | None
+    """The last time at which the lane's placeholder Pod either existed or was not requested, or None.
+
+    This time only improves the reports about a missing Pod.
+    """
 
     @property
     def lane(self) -> Lane:
         """The state of the lane with the number ``lane_number``."""
         return self.pool.lane(self.lane_number)
+
+
+def observe(
+    now: datetime,
+    pool: Pool,
+    *,
+    policies: Iterable[Policy | InvalidPolicy],
+    claims: Iterable[Claim],
+    nodes: Iterable[Node],
+    pods: Iterable[Pod],
+    settings: RotationSettings,
+) -> Observation:
+    """Return what a hook server without any memory knows about the NodePool's first lane.
+
+    ``pods`` are the NodePool's placeholder Pods and pre-pull Pods.
+    """
+    # Metacontroller sends the objects in any order, and no decision may depend on that order.
+    by_name = attrgetter("name")
+    own_pods = sorted(pods, key=by_name)
+    return Observation(
+        now=now,
+        pool=pool,
+        policies=tuple(sorted(policies, key=by_name)),
+        claims=tuple(sorted(claims, key=by_name)),
+        nodes=tuple(sorted(nodes, key=by_name)),
+        placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
+        pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
+        settings=settings,
+        lane_number=1,
+        last_turn=True,
+        examined={},
+        emitted_events=(),
+        none_missing_at=None,
+    )

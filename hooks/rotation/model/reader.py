@@ -141,7 +141,7 @@ class CachingReader:
 
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
-        self.volume = reader.volume
+        self._volumes: dict[tuple[str, Volume], Volume] = {}
         self.pool = _cached(reader.pool)
         self.claim = _cached(reader.claim)
         self.node = _cached(reader.node)
@@ -167,6 +167,13 @@ class CachingReader:
     def briefly(self) -> Reader:
         """Return a new caching reader with a short timeout, for optional reads."""
         return CachingReader(self._reader.briefly())
+
+    def volume(self, pod: Pod, volume: Volume) -> Volume:
+        """Return the volume with the details of its PersistentVolume. Pods can share that read."""
+        key = (pod.namespace, volume)
+        if key not in self._volumes:
+            self._volumes[key] = self._reader.volume(pod, volume)
+        return self._volumes[key]
 
 
 def _cached(read: Callable[Asked, Answer]) -> Callable[Asked, Answer]:

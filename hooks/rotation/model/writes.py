@@ -121,6 +121,7 @@ class DeleteRotatedClaim:
     """A request to delete the NodeClaim that a rotation replaces, which makes Karpenter drain the node.
 
     noderotation first checks the API server again, for example that no user has aborted the rotation.
+    No field has a default, so that those checks cannot miss a fact.
     """
 
     pool: str
@@ -132,13 +133,13 @@ class DeleteRotatedClaim:
     now: datetime
     # The name of the new NodeClaim. According to Metacontroller's request, its node runs the placeholder
     # Pod.
-    successor: str | None = None
+    successor: str | None
     # The name of another NodeClaim that noderotation deleted and that is still draining.
-    still_drains: str | None = None
+    still_drains: str | None
     # Needed to compute how long other NodePools pause after their rotations.
-    policies: tuple[Policy | InvalidPolicy, ...] = ()
+    policies: tuple[Policy | InvalidPolicy, ...]
     # The names of the NodeClaims that are about to be rotated early, and so cannot be the successor.
-    soon_ahead: frozenset[str] = frozenset()
+    soon_ahead: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)

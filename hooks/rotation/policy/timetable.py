@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from datetime import datetime, timedelta
-from functools import lru_cache
 from typing import Final
 
 from hooks.lazy import lazy
@@ -41,19 +40,13 @@ def backoff_end(policy: Policy, claim: Claim) -> datetime:
     return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
 
 
-@lru_cache(maxsize=16)
-def _known_due_times(*_inputs: object) -> dict[object, tuple[datetime, datetime, datetime]]:
-    """Return the cache that equal timetables share, so that a sync computes only the times of new nodes."""
-    return {}
-
-
 class Timetable:
     """The timetable of one NodePool. It is valid for the UTC date of ``today``."""
 
     def __init__(self, policy: Policy, pool: Pool, today: datetime) -> None:
         self.policy, self.pool, self._today = policy, pool, today
         self.schedule = compute_schedule(policy, pool, today)
-        self._due = _known_due_times(policy, self.schedule, today.date())
+        self._due: dict[object, tuple[datetime, datetime, datetime]] = {}
 
     @lazy
     def calendar(self) -> Calendar:

@@ -14,7 +14,6 @@ from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.start import POOL_CHECKS
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_POLICY, InvalidPolicy, Policy
 
 
@@ -23,7 +22,7 @@ def policy_held_by(policy: Policy, now: datetime, *, suspended: bool) -> list[He
 
     ``suspended`` is whether an administrator has paused rotations in the whole cluster.
     """
-    found = _held_by(PoolSituation(Observation(now, Pool(""), suspended=suspended), policy))
+    found = _held_by(Pool(""), policy, now, suspended=suspended)
     # Obstacles that end by themselves come last.
     return sorted((each for each in found if each.of_policy), key=lambda e: e.until is not None)
 
@@ -39,11 +38,14 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
         pool, policy = replace(pool, failures=None), DEFAULT_POLICY
-    found = _held_by(PoolSituation(Observation(now, pool), policy))
+    found = _held_by(pool, policy, now, suspended=False)
     yield from (each for each in found if not each.of_policy)
 
 
-def _held_by(situation: PoolSituation) -> Iterator[HeldBy]:
+def _held_by(pool: Pool, policy: Policy, now: datetime, *, suspended: bool) -> Iterator[HeldBy]:
+    situation = PoolSituation(
+        now, pool, policy, lane=pool.lane(1), suspended=suspended, still_drains=None
+    )
     for check in POOL_CHECKS:
         blocker = check.run(situation)
         if blocker is not None and blocker.held_by is not None:

@@ -15,7 +15,7 @@ from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.node_checks import claim_is_ready
 from hooks.rotation.context import View
-from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, SHORT_RESYNC_DELAY, Upkeep
 from hooks.rotation.model.durations import NEVER, SECOND, format_timestamp
 from hooks.rotation.model.nodes import Claim
@@ -50,24 +50,23 @@ def report_missed_windows(view: View) -> Upkeep:
     obs = replace(view.obs, now=closed - SECOND, lane_number=governed.policy.parallelism + 1)
     then, reader = Situation(obs, governed.policy), view.reader.briefly()
     then.timetable, reservations = governed.situation.timetable, Reservations(then, reader)
-    events, found, delay = [], dict[str, NodeCheckResult](), DEFAULT_RESYNC_DELAY
-    for claim in _left_over(view, then)[:MAX_EVENTS]:
-        key = _cache_key(claim, then)
-        if (known := view.obs.examined.get(key)) is None:
-            if len(found) == MAX_NODE_READS:
-                delay = SHORT_RESYNC_DELAY
-                break
-            mode = mode_for(then.policy, claim, then.now)
-            blocker = _blocker(Candidate(then, reader, reservations, claim, mode))
-            known = found[key] = NodeCheckResult(
-                blocker, keep_until=closed + REPORT_PERIOD + SECOND
-            )
-        events.append(_event(view, then, claim, known.blocker))
-    return Upkeep(events=tuple(events), resync_after=delay, examined=found)
+    unreported = [
+        claim
+        for claim in _left_over(view, then)[:MAX_EVENTS]
+        if _event_name(claim, closed) not in view.obs.emitted_events
+    ]
+    events = []
+    for claim in unreported[:MAX_NODE_READS]:
+        mode = mode_for(then.policy, claim, then.now)
+        blocker = _blocker(Candidate(then, reader, reservations, claim, mode))
+        events.append(_event(view, then, claim, blocker))
+    has_more = len(unreported) > MAX_NODE_READS
+    delay = SHORT_RESYNC_DELAY if has_more else DEFAULT_RESYNC_DELAY
+    return Upkeep(events=tuple(events), resync_after=delay)
 
 
-def _cache_key(claim: Claim, then: Situation) -> str:
-    return f"missed/{then.now}/{claim.uid}"
+def _event_name(claim: Claim, closed: datetime) -> str:
+    return event_name(claim.uid, names.WINDOW_MISSED, format_timestamp(closed))
 
 
 def _left_over(view: View, then: Situation) -> list[Claim]:
@@ -83,11 +82,7 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
         if is_due(then.timetable, claim, then.now)
         and claim.created <= then.now
         and not (claim.deleting or claim.name in then.claims_of_other_lanes)
-        and (
-            at_once
-            or then.timetable.due_at(claim, then.now) <= then.now
-            or _cache_key(claim, then) in view.obs.examined
-        )
+        and (at_once or then.timetable.due_at(claim, then.now) <= then.now)
     )
     return sorted(left, key=order_key)
 
@@ -146,6 +141,6 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
         f"NodeClaim {claim.name} was due, but was not rotated in the maintenance window that closed at "
         f"{format_timestamp(closed)}. {outlook} {_describe(then, blocker)}"
     )
-    name = event_name(claim.uid, names.WINDOW_MISSED, format_timestamp(closed))
+    name = _event_name(claim, closed)
     outcome = LAST_WINDOW if expiry and not left else NOT_COUNTED
     return event_about(claim, name, names.WINDOW_MISSED, note, view.now, outcome)

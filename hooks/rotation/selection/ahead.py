@@ -52,7 +52,9 @@ def without_opted_out_nodes(situation: Situation, reader: Reader, by: datetime) 
     opted_out = {node.name for node in nodes if node.opted_out}
     if not opted_out:
         return situation
-    return Situation(situation.obs, situation.policy, situation.still_drains, opted_out)
+    return Situation(
+        situation.obs, situation.policy, situation.still_drains, opted_out, situation.loads
+    )
 
 
 def with_reserves(

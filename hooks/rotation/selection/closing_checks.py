@@ -96,8 +96,8 @@ class ClosingChecks:
         """Return the results that later syncs should reuse."""
         if not self.partial:
             return {key: NodeCheckResult(closing=found) for key, found in self._read.items()}
-        # The first results must not expire before the last Node has been read.
+        # These results stay for the whole minute, so that the next syncs can get further in the queue.
         return {
             key: NodeCheckResult(closing=replace(found, until=None))
-            for key, found in self._used.items()
+            for key, found in self._read.items()
         }

@@ -2,52 +2,62 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from datetime import timedelta
-from typing import Final
+from collections.abc import Sequence
 
+from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import describe_held_pods
-from hooks.rotation.model.blockers import NodeCheckResult, load_key
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.policy.loads import MAX_KNOWN_LOADS
 from hooks.rotation.state.workloads import workloads_on
 
-LOAD_MEMORY: Final = timedelta(hours=6)
-"""How long a result is cached. A Node is then read once in a window of ordinary length."""
-MAX_NODE_READS: Final = 50
 
+class LoadReader:
+    """Reads the Pods of nodes when a decision needs them, unless a sync did so within the last minute."""
 
-def read_loads(
-    situation: Situation, reader: Reader, claims: Iterable[Claim]
-) -> dict[str, NodeCheckResult]:
-    """Return cache entries for those of the NodeClaims whose Nodes have not been read recently."""
-    unread = [claim for claim in claims if load_key(claim.uid) not in situation.obs.examined]
-    brief, loads = reader.briefly() if unread else reader, {}
-    for claim in unread[:MAX_NODE_READS]:
+    def __init__(self, reader: Reader) -> None:
+        self._reader = reader
+        self.read: dict[str, NodeCheckResult] = {}
+        """The results that this decision has read, for ``Decision.examined``."""
+
+    @lazy
+    def _brief_reader(self) -> Reader:
+        return self._reader.briefly()
+
+    def inform(self, situation: Situation) -> Situation:
+        """Return the situation with the loads on which its plan for ``rotateAhead`` depends."""
+        if not situation.plans_ahead:
+            return situation
+        return situation.knowing(self.loads(situation, situation.contested[:MAX_KNOWN_LOADS]))
+
+    def loads(self, situation: Situation, claims: Sequence[Claim]) -> dict[str, Queued]:
+        """Return the loads by NodeClaim name. The nodes for which this sync has no time are left out."""
+        loads = {}
+        for claim in claims:
+            key = f"load/{claim.uid}"
+            result = self.read.get(key) or situation.obs.examined.get(key)
+            if result is None:
+                try:
+                    result = self._read(situation, claim)
+                except ReadTimeoutError:
+                    continue
+                self.read[key] = result
+            loads[claim.name] = Queued(claim, result.slow_drain, result.workloads)
+        return loads
+
+    def _read(self, situation: Situation, claim: Claim) -> NodeCheckResult:
+        reader, policy = self._brief_reader, situation.policy
         try:
-            loads[load_key(claim.uid)] = _read_load(situation, brief, claim)
+            held = describe_held_pods(
+                reader, policy.safety, claim, before_cordon=not policy.recreate
+            )
+            workloads = workloads_on(reader, claim.node_name)
         except ReadTimeoutError:
-            break
+            raise
         except ReadError:
-            # The Node counts as an ordinary one, and is read again in a minute.
-            loads[load_key(claim.uid)] = NodeCheckResult()
-    return loads
-
-
-def known_workloads(
-    claims: Iterable[Claim], loads: Mapping[str, NodeCheckResult]
-) -> dict[str, frozenset[str]]:
-    """Return the workloads of each NodeClaim's Node by the NodeClaim's name. An unread Node has none."""
-    return {c.name: loads.get(load_key(c.uid), NodeCheckResult()).workloads for c in claims}
-
-
-def _read_load(situation: Situation, reader: Reader, claim: Claim) -> NodeCheckResult:
-    policy = situation.policy
-    held = describe_held_pods(reader, policy.safety, claim, before_cordon=not policy.recreate)
-    return NodeCheckResult(
-        workloads=workloads_on(reader, claim.node_name),
-        slow_drain=bool(held),
-        # A new node is still receiving its Pods, so it is read again when its age has doubled.
-        keep_until=situation.now + min(LOAD_MEMORY, situation.now - claim.created),
-    )
+            # The Node counts as an ordinary one until it is read again.
+            return NodeCheckResult()
+        return NodeCheckResult(workloads=workloads, slow_drain=bool(held))

@@ -178,7 +178,7 @@ class Search(ABC):
                 claim.name, situation.now
             )
             refused = planned and early and why.reason.traits.harm is Harm.REFUSED
-            # The plan may have read the Pods hours ago. If their PDB was repaired since, waiting can help.
+            # The plan may have read the Pods a minute ago. If their PDB was repaired since, waiting can help.
             if refused and self.candidate(claim).has_held_pods():
                 return claim
         # Only the blocked nodes count. The others are not waiting, so they are rotated in the meantime.

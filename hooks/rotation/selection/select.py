@@ -1,15 +1,15 @@
 """Runs the search for the next NodeClaim to rotate against the API server.
 
-One sync may not have time to read every Node from the API server. The reasons for skipping Nodes are
-therefore cached, so that the next sync can continue with the remaining Nodes.
+One sync may not have time to read every Node from the API server. The hook server therefore remembers for
+a minute why Nodes were skipped, and where in the queue the next sync must continue.
 """
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import timedelta
 from typing import Final
 
 from typing_extensions import override
@@ -20,48 +20,39 @@ from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.candidates import rotation_queue
-from hooks.rotation.selection.loads import known_workloads, read_loads
+from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.selection.order import unhurried_claims, widest_workloads_first
 from hooks.rotation.selection.search import Examined, Ignore, Search, Selection
 
-MEMORY: Final = timedelta(seconds=60)
-"""How long the reason for skipping a Node is cached before the Node is read again."""
 MAX_NODE_READS: Final = 100
 """The maximum number of Nodes that one sync reads."""
 
 
-def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
+def select(situation: Situation, reader: Reader, loads: LoadReader, ignore: Ignore) -> Selection:
     """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped."""
-    obs = situation.obs
-    if loads := read_loads(situation, reader, situation.contested if situation.plans_ahead else ()):
-        situation = situation.knowing(loads)
-    situation = without_opted_out_nodes(situation, reader, obs.now)
+    now = situation.now
+    situation = without_opted_out_nodes(loads.inform(situation), reader, now)
     queue, census, next_change, waiting = rotation_queue(situation)
     unhurried = unhurried_claims(situation, queue)
-    loads |= read_loads(situation, reader, unhurried)
-    workloads = known_workloads(unhurried, {**obs.examined, **loads}) if unhurried else {}
-    search = _CachingSearch(situation, reader, census)
-    found = search.run(widest_workloads_first(queue, workloads), ignore, workloads)
-    if found.partial:
-        next_change = obs.now + SHORT_RESYNC_DELAY
-        # Keep every result until the last NodeClaim of the queue has been examined.
-        known = {c.uid: obs.examined[c.uid] for c in obs.claims if c.uid in obs.examined}
-        # The times of the blockers are dropped, or the first results would expire before the last is read.
-        remembered = {uid: each.without_recheck() for uid, each in (known | search.results).items()}
-    else:
-        lasting = {claim.uid for claim, _ in found.blocked}
-        results = search.results.items()
-        remembered = {uid: each for uid, each in results if uid in lasting or each.is_opted_out}
+    known = loads.loads(situation, unhurried)
+    workloads = {
+        claim.name: known[claim.name].workloads if claim.name in known else frozenset[str]()
+        for claim in unhurried
+    }
+    queue = widest_workloads_first(queue, workloads)
+    search = _CachingSearch(situation, reader, census, queue)
+    found = search.run(queue, ignore, workloads)
     return replace(
         found,
         census=tuple(sorted(census.items())),
         eligible=len(queue) - sum(result.is_opted_out for result in search.results.values()),
-        examined=remembered | loads,
+        examined=search.to_remember(found),
         waiting=waiting,
-        next_change=next_change,
+        next_change=now + SHORT_RESYNC_DELAY if found.partial else next_change,
         ahead=situation.ahead,
     )
 
@@ -69,11 +60,37 @@ def select(situation: Situation, reader: Reader, ignore: Ignore) -> Selection:
 class _CachingSearch(Search):
     """A search that reads only as many Nodes as one sync has time for, and counts the skipped NodeClaims."""
 
-    def __init__(self, situation: Situation, reader: Reader, census: Counter[str]) -> None:
+    def __init__(
+        self, situation: Situation, reader: Reader, census: Counter[str], queue: Sequence[Claim]
+    ) -> None:
         super().__init__(situation, Reservations(situation, reader))
         self._reader, self._census = reader, census
         self.results: dict[str, NodeCheckResult] = {}
         """The results for the Nodes that this search has read, by NodeClaim UID."""
+        self._position_key = f"position/{situation.pool.uid}"
+        self._resumed_at = situation.obs.examined.get(
+            self._position_key, NodeCheckResult()
+        ).resume_at
+        self._stopped_at: str | None = None
+        in_order = [claim.name for claim in queue]
+        position = in_order.index(self._resumed_at) if self._resumed_at in in_order else 0
+        self._had_their_turn = frozenset(in_order[:position])
+
+    def to_remember(self, found: Selection) -> dict[str, NodeCheckResult]:
+        """Return what the next syncs should know about this search, whose result is ``found``."""
+        if found.partial:
+            # The results stay for the whole minute, so that the last sync of the search can report them all.
+            results = {uid: each.without_recheck() for uid, each in self.results.items()}
+        else:
+            blocked = {claim.uid for claim, _ in found.blocked}
+            results = {
+                uid: each
+                for uid, each in self.results.items()
+                if uid in blocked or each.is_opted_out
+            }
+        if self._stopped_at or self._resumed_at:
+            results[self._position_key] = NodeCheckResult(resume_at=self._stopped_at)
+        return results
 
     @lazy
     def _brief_reader(self) -> Reader:
@@ -86,8 +103,15 @@ class _CachingSearch(Search):
 
     @override
     def _examine(self, claim: Claim) -> Examined | None:
-        examined = self._still_blocked(claim) or self._read_if_in_time(claim)
-        if examined is not None and examined[1] is not None:
+        examined = self._still_blocked(claim)
+        # A long queue can take over a minute to read. If each sync then began with the first Nodes again,
+        # no sync would ever reach the last ones.
+        if examined is None and claim.name in self._had_their_turn:
+            return NodeCheckResult(), StartBlocker(Reason.NO_CANDIDATE)
+        examined = examined or self._read_if_in_time(claim)
+        if examined is None:
+            self._stopped_at = claim.name
+        elif examined[1] is not None:
             self._census[examined[1].counted_as] += 1
         return examined
 

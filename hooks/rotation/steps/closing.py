@@ -106,6 +106,8 @@ class _Review:
         margin = max(min(situation.schedule.start_interval, self._lead), DEFAULT_RESYNC_DELAY)
         until = add_clamped(view.now, self._lead + margin)
         # Follow the same plan as the selection, or a Node is closed for an early turn that never comes.
+        if situation.plans_ahead and situation.timetable.calendar.first_open(view.now) <= until:
+            situation = view.loads.inform(situation)
         with suppress(ReadError):
             situation = without_opted_out_nodes(situation, view.reader.briefly(), until)
         self._turns = Turns(view.obs, situation, until)

@@ -128,7 +128,9 @@ def _free_successor(rotation: GovernedRotation) -> tuple[Write, ...]:
     # Metacontroller may delete the Pod only after the first evictions. If an evicted Pod's replacement
     # preempts the placeholder at that moment, kube-scheduler can leave the replacement pending.
     pod = rotation.view.pod
-    return (DeletePlaceholder(rotation.view.obs.namespace, pod.name, pod.uid),) if pod else ()
+    return (
+        (DeletePlaceholder(rotation.view.obs.settings.namespace, pod.name, pod.uid),) if pod else ()
+    )
 
 
 def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:

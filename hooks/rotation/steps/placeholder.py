@@ -117,26 +117,40 @@ def _attempt_may_enlarge(rotation: GovernedRotation, claim: Claim) -> bool:
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
-    """Return the time by which Metacontroller should have created the rotation's placeholder Pod.
-
-    If the Pod is still missing after that time, noderotation assumes that the API server rejected the Pod.
-    """
+    """Return the time after which noderotation reports that a missing placeholder Pod was not created."""
     # Metacontroller creates the Pod, so the hook can detect a rejection only by a timeout.
-    view = rotation.view
-    # The remembered time matters only while the placeholder Pod is missing.
-    remembered = view.obs.none_missing_at if view.pod is None else None
-    # The timeout starts at the latest of three times: the start of the attempt, the end of the user's
-    # freeze, and the last sync in which this process saw that the Pod existed or was not requested. The
-    # third covers a freeze that was lifted early, and a Pod that has to be recreated.
-    since = [rotation.started_at or rotation.now, rotation.pool.freeze, remembered]
-    return add_clamped(
-        max(at for at in since if isinstance(at, datetime)), PLACEHOLDER_CREATION_TIMEOUT
-    )
+    return add_clamped(_missing_since(rotation), PLACEHOLDER_CREATION_TIMEOUT)
+
+
+def _first_requested_at(rotation: GovernedRotation) -> datetime:
+    """Return the start of the attempt, or the end of the user's freeze if that is later."""
+    started_at = rotation.started_at or rotation.now
+    freeze = rotation.pool.freeze
+    return max(started_at, freeze) if isinstance(freeze, datetime) else started_at
+
+
+def _missing_since(rotation: GovernedRotation) -> datetime:
+    # The process's memory covers a freeze that was lifted early, and a Pod that has to be recreated.
+    remembered = rotation.view.obs.none_missing_at
+    if remembered is None or rotation.view.pod is not None:
+        return _first_requested_at(rotation)
+    return max(remembered, _first_requested_at(rotation))
 
 
 def placeholder_rejection(rotation: GovernedRotation) -> str:
     """Return the message with which the API server rejected the missing placeholder Pod, or "" if unknown."""
-    requested_at = placeholder_creation_deadline(rotation) - PLACEHOLDER_CREATION_TIMEOUT
+    return _rejection_since(rotation, _missing_since(rotation))
+
+
+def was_placeholder_rejected(rotation: GovernedRotation) -> bool:
+    """Return whether the placeholder Pod is missing, and was rejected at any time during this attempt.
+
+    Unlike the reports, the result does not depend on what this process remembers.
+    """
+    return bool(_rejection_since(rotation, _first_requested_at(rotation)))
+
+
+def _rejection_since(rotation: GovernedRotation, requested_at: datetime) -> str:
     if rotation.view.pod is None and rotation.now - requested_at > _USUAL_CREATION_TIME:
         with suppress(ReadError):
             # Event timestamps have whole seconds.
@@ -192,10 +206,10 @@ def _new_placeholder(
         node,
         pods,
         _placeholder_context(rotation, claim),
-        namespace=obs.namespace,
-        image=obs.image,
-        labels=obs.placeholder_labels,
-        annotations=obs.placeholder_annotations,
+        namespace=obs.settings.namespace,
+        image=obs.settings.image,
+        labels=obs.settings.placeholder_labels,
+        annotations=obs.settings.placeholder_annotations,
     )
     if isinstance(built, str):
         return DesiredPlaceholder(None, Reason.NO_SUCCESSOR_POSSIBLE, detail=built)
@@ -219,7 +233,7 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
     view = rotation.view
     rejected = [node for node in view.obs.nodes if node.avoided and marked_for(node, claim.name)]
     new = [n for n in rejected if (own := view.claim_of(n)) and created_during_attempt(own, claim)]
-    expiring_hosts = near_deadline_hosts(rotation.governed.situation, claim.name)
+    expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
     return PlaceholderContext(
         (claim.hostname or claim.node_name, *expiring_hosts),
         rotation.reader.daemon_sets(),

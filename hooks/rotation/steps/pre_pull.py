@@ -260,7 +260,8 @@ class _Pull:
         missing = missing_images(self._images, record)
         keys = sorted(missing, key=frozenset(record.deferred).__contains__)[: max(record.batch, 1)]
         return build_pre_pull_pod(
-            rotation.view.obs,
+            rotation.pool,
+            rotation.view.obs.settings,
             rotation.claim.name,
             self._host.name,
             {key: missing[key] for key in keys},

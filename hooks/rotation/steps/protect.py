@@ -105,7 +105,7 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     if host is None or owner is None:
         return None
     cause: AvoidReason | None = AvoidReason.DUE
-    soon_ahead = rotation.governed.situation.soon_ahead
+    soon_ahead = rotation.planning.soon_ahead
     if not is_successor_due(rotation.policy, view.pool, owner, claim, view.now, soon_ahead):
         cause = rotation.objection.cause if rotation.objection else None
     rejected = (view.claim_of(n) for n in view.obs.nodes if n.avoided and marked_for(n, claim.name))

@@ -143,7 +143,7 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     else:
         advice = (
             "Change the admission policy or webhook so that it allows this request from the "
-            f"ServiceAccount {obs.namespace}/noderotation-hooks."
+            f"ServiceAccount {obs.settings.namespace}/noderotation-hooks."
         )
     note = (
         f"The API server refused noderotation's request to {request} (HTTP {refusal.status}): "

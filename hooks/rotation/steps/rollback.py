@@ -26,7 +26,11 @@ from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, st
 from hooks.rotation.reports.slow_surge import advise_on_rejection
 from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.placeholder import placeholder_creation_deadline, placeholder_rejection
+from hooks.rotation.steps.placeholder import (
+    placeholder_creation_deadline,
+    placeholder_rejection,
+    was_placeholder_rejected,
+)
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
 from hooks.rotation.steps.wait import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
@@ -329,9 +333,9 @@ def _was_frozen(rotation: GovernedRotation) -> bool:
 def _failed_for_capacity(rotation: GovernedRotation) -> bool:
     """Return whether the rotation attempt failed because no Node was available for the placeholder Pod."""
     # Capacity was not the cause if the user aborted the attempt, if the placeholder Pod got a Node, or if
-    # the Pod could not be created. A pre-pull begins only after the placeholder Pod got a Node.
+    # the API server rejected the Pod. A pre-pull begins only after the placeholder Pod got a Node.
     got_node = rotation.claim.surge_claim or rotation.failed_pull
-    return not (rotation.aborted or got_node or _placeholder_never_created(rotation))
+    return not (rotation.aborted or got_node or was_placeholder_rejected(rotation))
 
 
 def _placeholder_never_created(rotation: GovernedRotation) -> bool:

@@ -59,7 +59,8 @@ def begin(view: View) -> Decision:
     if pool_blocker is not None and pool_blocker.reason is not Reason.DRY_RUN:
         return _start_trial(view, governed) or _idle(view, pool_blocker, Selection())
     selection, capacity_blocker = choose(
-        partial(select, governed.situation, view.reader), partial(_capacity_blocker, view, governed)
+        partial(select, governed.situation, view.reader, view.loads),
+        partial(_capacity_blocker, view, governed),
     )
     claim = selection.claim
     if claim is None:

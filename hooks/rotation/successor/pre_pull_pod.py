@@ -11,7 +11,8 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.decision import Manifest
 from hooks.rotation.model.images import PullStatus
-from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Toleration
 from hooks.rotation.successor.images import WantedImage
 from hooks.rotation.successor.placeholder import pause_container, pod_name_for, pod_spec
@@ -35,7 +36,8 @@ def images_in(status: PullStatus) -> dict[str, str]:
 
 
 def build_pre_pull_pod(
-    obs: Observation,
+    pool: Pool,
+    settings: RotationSettings,
     claim_name: str,
     node_name: str,
     images: Mapping[str, WantedImage],
@@ -57,24 +59,24 @@ def build_pre_pull_pod(
         for index, volume in enumerate(volumes)
     ]
     # The Pod requests nothing, because the placeholder may have reserved the whole node.
-    container = {**pause_container(obs.image, {}), "volumeMounts": mounts}
+    container = {**pause_container(settings.image, {}), "volumeMounts": mounts}
     return {
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
             "name": pre_pull_name_for(claim_name),
-            "namespace": obs.namespace,
-            "labels": {**obs.placeholder_labels, **names.PRE_PULL_LABELS},
+            "namespace": settings.namespace,
+            "labels": {**settings.placeholder_labels, **names.PRE_PULL_LABELS},
             # The annotation tells every release that the Pod is no workload, and belongs to this rotation.
             # The label with the same key is left out, because it selects placeholders.
             "annotations": {
-                **obs.placeholder_annotations,
+                **settings.placeholder_annotations,
                 names.DO_NOT_DISRUPT: names.TRUE,
                 names.SURGE_FOR: claim_name,
             },
         },
         "spec": {
-            **pod_spec(obs.pool, {}, tolerations, container),
+            **pod_spec(pool, {}, tolerations, container),
             # A Pod that is never unscheduled cannot make Karpenter provision a node.
             "nodeName": node_name,
             # With `Always`, a Pod that its creator binds to a node would count as a per-node agent.

@@ -23,16 +23,17 @@ from hooks.rotation.checks.guards import (
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.pods import Budget, Pod, Volume
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.policy.schedule import is_overdue
 from tests.support.lanes import with_lane
+from tests.support.observations import observed, surge_deletion
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 STARTED = NOW - timedelta(minutes=20)
@@ -236,7 +237,7 @@ def test_a_node_that_names_no_owner_is_that_of_the_claim_that_says_so(owner: str
 
 # --- the delete ---
 
-DELETE = DeleteRotatedClaim("api", "old", "u-old", Mode.SURGE, POLICY, suspended=False, now=NOW)
+DELETE = surge_deletion("old", "u-old", POLICY, NOW)
 REFUSED = [
     (replace(READY, the_pool=None), Reason.POOL_GONE),
     *((replace(READY, the_pool=replace(POOL, **change)), why) for change, why in (
@@ -272,6 +273,26 @@ def test_a_delete_is_refused(live: Live, why: Reason) -> None:
     assert delete_guard(live, DELETE)[0] is why
 
 
+CANARY = Node(name="node-canary", ready=True)
+
+
+@pytest.mark.parametrize(
+    ("canaries", "why"),
+    [
+        ((CANARY,), None),
+        ((replace(CANARY, ready=False),), Reason.AWAITING_CANARY),
+        ((replace(CANARY, ready=False, deleting=True),), None),
+        ((), None),
+    ],
+)
+def test_a_delete_is_refused_if_a_verified_canary_has_failed_since(
+    canaries: tuple[Node, ...], why: Reason | None
+) -> None:
+    pool = replace(POOL, last_verified=Move("first", STARTED, successor=CANARY.name))
+    live = replace(READY, the_pool=pool, nodes=(*READY.nodes, *canaries))
+    assert delete_guard(live, DELETE)[0] is why
+
+
 def test_a_hold_goes_before_the_missing_decision() -> None:
     """The lost word is restored only when everything else holds; else the rotation steps back."""
     live = replace(READY, the_pool=with_lane(POOL, delete_decided=False), pods=())
@@ -302,7 +323,7 @@ def test_a_fallback_that_is_no_longer_ok_is_refused(write: DeleteRotatedClaim) -
 
 
 def at(now: datetime) -> Situation:
-    return Situation(Observation(now, POOL), POLICY)
+    return Situation(observed(now, POOL), POLICY)
 
 
 def test_the_last_moment_for_a_surge() -> None:

@@ -39,6 +39,7 @@ from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
 from tests.rotation.checks.test_guards import Live
 from tests.support.lanes import with_lane
+from tests.support.observations import SUSPENDED, observed
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -56,7 +57,7 @@ ANCHORED = with_lane(POOL, anchor="old", anchor_uid="u-old")
 MOVE = Move("earlier", NOW - HOUR, (Workload("shop", "Deployment", "web", 2),), completed=NOW)
 CANARY = replace(MOVE, canary=True)
 
-OPEN = Observation(NOW, POOL, (POLICY,), (OLD,))
+OPEN = observed(NOW, POOL, (POLICY,), (OLD,))
 Change = Callable[[Observation], Observation]
 
 
@@ -74,7 +75,7 @@ def _lane(number: int = 1, **changes: Any) -> Change:
 
 SHUT: list[tuple[Reason, Change]] = [
     (Reason.FATAL_FINDING, _policy(chances=0)),
-    (Reason.SUSPENDED, lambda obs: replace(obs, suspended=True)),
+    (Reason.SUSPENDED, lambda obs: replace(obs, settings=SUSPENDED)),
     (Reason.SUSPENDED, _policy(suspend=True)),
     (Reason.MALFORMED_STATE, _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),))),
     (Reason.HALTED, _pool(failures=Failures(1, NOW, MOVE))),
@@ -145,7 +146,7 @@ def test_it_holds_a_fallback_until_its_delete(reason: Reason, shut: Change) -> N
     assert delete_guard(Live(the_pool=pool, claims=(taken,)), delete) == (None, taken)
     seen = _situation(shut(late))
     last_look = replace(
-        delete, policy=seen.policy, suspended=seen.obs.suspended, still_drains=seen.still_drains
+        delete, policy=seen.policy, suspended=seen.suspended, still_drains=seen.still_drains
     )
     held, _ = delete_guard(Live(the_pool=seen.pool, claims=(taken,)), last_look)
     if reason is Reason.FROZEN:

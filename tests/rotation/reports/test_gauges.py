@@ -21,7 +21,7 @@ from hooks.rotation.model.records import DriftProbe, Move, Workload
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.state.records import to_annotation
-from hooks.sync.observe import observe
+from hooks.sync.observe import observe_request
 from tests.support.calls import settings_from
 from tests.support.live import Live
 from tests.support.scene import deleted, idle, mark, named, pending, pool, where
@@ -57,7 +57,7 @@ def decided(
 ) -> Decision:
     body = json.dumps(world.request()).encode()
     examined = dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT))
-    obs = observe(parse_sync(body), now, settings_from({}), examined)
+    obs = replace(observe_request(parse_sync(body), now, settings_from({})), examined=examined)
     return decide(obs, ApiReader(live or Live(world.live()), names.NAMESPACE))
 
 

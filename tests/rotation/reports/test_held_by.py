@@ -17,12 +17,13 @@ from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.status import status_of
+from tests.support.observations import SUSPENDED, observed
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 DAY, MINUTE = timedelta(days=1), timedelta(minutes=1)
 POLICY = Policy("nightly", Selector(), (Window("UTC", frozenset(range(7)), 120, 180),))
 POOL = Pool("api", expire_after=30 * DAY)
-SEEN = Observation(NOW, POOL, (POLICY,))
+SEEN = observed(NOW, POOL, (POLICY,))
 
 
 def _pool(**changes: Any) -> Observation:
@@ -32,7 +33,7 @@ def _pool(**changes: Any) -> Observation:
 @pytest.mark.parametrize(
     ("seen", "word", "says"),
     [
-        (replace(SEEN, suspended=True), "NODEROTATION_SUSPEND", "hook server is suspended"),
+        (replace(SEEN, settings=SUSPENDED), "NODEROTATION_SUSPEND", "hook server is suspended"),
         (
             _pool(freeze=NOW + DAY),
             "freeze",
@@ -53,7 +54,9 @@ def _pool(**changes: Any) -> Observation:
     ],
 )
 def test_the_status_shows_a_hold(seen: Observation, word: str, says: str) -> None:
-    status = status_of(POLICY, (POLICY,), (seen.pool,), None, NOW, suspended=seen.suspended)
+    status = status_of(
+        POLICY, (POLICY,), (seen.pool,), None, NOW, suspended=seen.settings.suspended
+    )
     assert (status.held_by, status.ready.status) == ((word,), "True")
     assert says in status.ready.message
 

@@ -80,10 +80,10 @@ def test_each_node_is_read_and_counted_once(monkeypatch: pytest.MonkeyPatch) -> 
     first = decide(obs, fleet)
     assert (len(notes(first)), first.resync_after) == (10, SHORT_RESYNC_DELAY)
     monkeypatch.setattr(Fleet, "node", refuse)
-    second = decide(replace(obs, now=obs.now + first.resync_after, examined=first.examined), fleet)
-    assert notes(second)[:10] == notes(first)
-    assert "(error: forbidden)" in notes(second)[10]
     metrics, emitted = Metrics(), {event.name for event in first.events}
+    second = decide(replace(obs, now=obs.now + first.resync_after, emitted_events=emitted), fleet)
+    (last,) = notes(second)
+    assert "(error: forbidden)" in last
     metrics.count("api", first, emitted)
     metrics.count("api", second, {event.name for event in second.events} - emitted)
     text = metrics.exposition().decode()

@@ -17,11 +17,12 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.request_completed import with_request_completed_event
 from tests.support.lanes import with_lane
+from tests.support.observations import observed
 
 ASKED, STAMP, HOUR = datetime(2026, 11, 2, tzinfo=UTC), "2026-11-02T00:00:00Z", timedelta(hours=1)
 POOL = Pool("api", "uid", due_before=ASKED, lanes=(Lane(last_rotation_at=ASKED + HOUR),))
 NEW, DRAINING = Claim("new", "1", ASKED), Claim("old", "2", ASKED - HOUR, deleting_since=ASKED)
-DONE = Observation(ASKED + 2 * HOUR, POOL, claims=(NEW,))
+DONE = observed(ASKED + 2 * HOUR, POOL, claims=(NEW,))
 IDLE = Decision(Step.IDLE, Reason.NO_CANDIDATE)
 
 

@@ -11,7 +11,6 @@ from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.capacity_checks import annotations_have_room
 from hooks.rotation.model.lane import Mode, lane_key
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures, Revision
@@ -19,6 +18,7 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
 from hooks.rotation.state.records import to_annotation
 from tests.rotation.health.objects import NOW, claim, pod, reader_of
+from tests.support.observations import observed
 from tests.support.world import nodepool
 
 LIMIT = 256 * 1024
@@ -33,8 +33,8 @@ def _candidate(annotations: dict[str, str], lane: int, workloads: int, length: i
     wanted = dict.fromkeys(owners, Controller(None, 100, 100))
     node = claim(f"api-{lane:05}", revision=REVISION)
     reader = reader_of(*(pod(f"{name}-0", node.name) for name in owners), wanted=wanted)
-    obs = Observation(
-        NOW, parse_nodepool(nodepool(annotations)), (POLICY,), (node,), lane_number=lane
+    obs = replace(
+        observed(NOW, parse_nodepool(nodepool(annotations)), (POLICY,), (node,)), lane_number=lane
     )
     situation = Situation(obs, POLICY)
     return Candidate(situation, reader, Reservations(situation, reader), node, Mode.SURGE)
