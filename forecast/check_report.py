@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import TYPE_CHECKING
 
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.inputs import Inputs, Note
+from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.name_lists import format_name_list
@@ -32,9 +32,6 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
-
-if TYPE_CHECKING:
-    from forecast.model.simulated_node import SimulatedNode
 
 
 @dataclass(frozen=True, slots=True)

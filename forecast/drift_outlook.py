@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from enum import Enum
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from forecast.model.simulated_node import SimulatedNode
 from forecast.nodepool_budgets import Disruption, DriftBudgets, drift_budgets_of
 from forecast.wording import counted, named, roughly
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -20,9 +21,6 @@ from hooks.rotation.policy.due import is_requested, rotates_for_drift
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.windows import occurrences
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
-
-if TYPE_CHECKING:
-    from forecast.model.simulated_node import SimulatedNode
 
 _BUDGET: Final = '{nodes: "0", reasons: [Drifted]}'
 _MAX_NAMED: Final = 3

@@ -18,6 +18,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
+from structlog import get_logger
+
 from hooks import names
 from hooks.admission.eviction import EvictionReview
 from hooks.app.routes import WsgiApp, create_app
@@ -32,7 +34,6 @@ from hooks.cluster.wake_up import wake_metacontroller
 from hooks.customize import nodepool as customize_nodepool
 from hooks.customize import rotationpolicy as customize_rotationpolicy
 from hooks.history.retention import Retention
-from hooks.protocol.apps import build_validators
 from hooks.settings import Settings
 from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
@@ -41,7 +42,6 @@ from hooks.sync.nodepool import NodePoolSync
 from hooks.telemetry.calls import count_calls
 from hooks.telemetry.certificate import CertificateExpiryMetric
 from hooks.telemetry.drain_metrics import EvictionMetrics, RolloutMetrics
-from hooks.telemetry.log import get_logger
 from hooks.telemetry.metrics import Metrics
 
 READINESS_TIMEOUT: Final = 2.0
@@ -112,7 +112,6 @@ def build_eviction_app(
     eviction. ``not_after`` supplies the certificate expiry metric. It returns the expiry time of the serving
     certificate as a Unix timestamp, or None if there is no certificate.
     """
-    build_validators()
     metrics, evictions = Metrics(), EvictionMetrics()
     metrics.add(evictions)
     metrics.add(CertificateExpiryMetric(not_after))

@@ -14,6 +14,7 @@ from forecast.model.active_rotations import ActiveRotation
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import wait_ends_at
+from hooks.rotation.checks.guards import cancellation
 from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
@@ -26,6 +27,7 @@ from hooks.rotation.policy.schedule import (
     expected_pre_pull_time,
     latest_optional_wait,
 )
+from hooks.rotation.steps.waiting import may_wait_from
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.
@@ -61,8 +63,6 @@ class AttemptPredictor:
 
     def is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
-        from hooks.rotation.checks.guards import cancellation  # noqa: PLC0415 - few plans need it
-
         obs = replace(self._obs, lane_number=rotation.lane.number)
         situation = Situation(obs, self._policy)
         return not rotation.claim.deleting and cancellation(situation, rotation.claim) is not None
@@ -164,8 +164,6 @@ class AttemptPredictor:
 
     def _waits_from(self, node: SimulatedNode, deleted: datetime, usual: timedelta) -> datetime:
         """Return when the evictable Pods of a blocked drain have moved, so that the drain only waits."""
-        from hooks.rotation.steps.waiting import may_wait_from  # noqa: PLC0415 - few plans need it
-
         earliest = max(may_wait_from(self._policy, deleted), self._forecast_start)
         if node.load.blocked == node.load.workloads:
             return earliest

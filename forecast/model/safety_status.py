@@ -19,7 +19,9 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Broken, DriftProbe, Failures
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
+from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.steps.halt import is_still_broken
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,8 +71,6 @@ def broken_workloads_of(fleet: Fleet, pool: Pool) -> Iterator[Broken]:
     """Yield the workloads that have still not recovered from a rotation of the NodePool."""
     # The hook server updates its record only during a maintenance window.
     for each in pool.unrecovered.broken:
-        from hooks.rotation.steps.halt import is_still_broken  # noqa: PLC0415 - few plans need it
-
         with suppress(ReadError):
             if not is_still_broken(fleet, each.workload, each.started):
                 continue
@@ -99,9 +99,6 @@ def drift_loop_of(pool: Pool, policy: Policy, now: datetime) -> DriftLoop | None
     probe = pool.drift_probe
     if probe is None or not has_drift_loop(pool) or not policy.rotate_drifted:
         return None
-    # Few plans need the Events, which import much of the hook server.
-    from hooks.rotation.reports.safety_events import drift_loop_event  # noqa: PLC0415
-
     return DriftLoop(probe, drift_loop_event(pool, probe, now, enforced=policy.safety.enforce).note)
 
 

@@ -19,6 +19,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
+from structlog import get_logger
+
 from hooks.admission.memory import DenialMemory
 from hooks.admission.reading import EvictionReader
 from hooks.admission.response import render
@@ -36,7 +38,6 @@ from hooks.protocol.errors import ShapeError
 from hooks.settings import Settings
 from hooks.telemetry.drain_metrics import EvictionMetrics
 from hooks.telemetry.drainlog import DrainLog
-from hooks.telemetry.log import get_logger
 
 MAX_PATCH_ATTEMPTS: Final = 200
 """The most patches of one review. If every patch conflicts, the review's deadline usually passes first."""

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from flask import Response, g, request
+from structlog import get_logger
 from werkzeug.exceptions import (
     HTTPException,
     MethodNotAllowed,
@@ -25,7 +26,6 @@ from werkzeug.exceptions import (
 
 from hooks.cluster.errors import ClusterError
 from hooks.protocol.errors import ShapeError
-from hooks.telemetry.log import get_logger
 
 JSON: Final = "application/json"
 INTERNAL_SERVER_ERROR: Final = 500

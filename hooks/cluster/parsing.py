@@ -1,4 +1,4 @@
-"""Parses objects that were read from the API server, without importing the Kubernetes client."""
+"""Parses objects that were read from the API server."""
 
 from __future__ import annotations
 

@@ -4,7 +4,4 @@ The classes named ``...Shape``, and the classes nested in their fields, are sche
 fields that noderotation reads. The parsers check input against a schema and convert it to the
 dataclasses that :mod:`hooks.rotation` and :mod:`hooks.drain` work with. Input that does not match its
 schema raises :class:`~hooks.protocol.errors.ShapeError`. No other package uses pydantic.
-
-The modules with many schemas omit ``from __future__ import annotations``, because each field's annotation
-would then be compiled from a string whenever a command starts.
 """

@@ -40,7 +40,7 @@ from hooks.protocol.apps_shapes import (
     TemplateShape,
 )
 from hooks.protocol.common_fields import READY, is_condition_true, replica_failure, transition_time
-from hooks.protocol.validation import adapter_for, from_object
+from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.selectors import format_selector, matches
 
@@ -48,12 +48,6 @@ _ROLLING_UPDATE: Final = "RollingUpdate"
 _POD_TEMPLATE_HASH: Final = "pod-template-hash"
 _MAX_REVISION_DIGITS: Final = 18
 """The maximum number of digits in a Deployment revision, which must fit a signed 64-bit integer."""
-
-
-def build_validators() -> None:
-    """Build the validators now, so that the first eviction does not wait for them."""
-    for shape in (EvictedPodShape, EvictedPodSpec, ReplicaSetShape, DeploymentShape):
-        adapter_for(shape)
 
 
 def parse_pod(value: object) -> Pod:

@@ -73,8 +73,7 @@ class PolicyModel(BaseModel):
     fields.
     """
 
-    # Only the outermost model needs a validator, and building the others would slow every command down.
-    model_config = ConfigDict(extra="forbid", frozen=True, strict=True, defer_build=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
 
     @model_validator(mode="before")
     @classmethod

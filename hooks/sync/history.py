@@ -14,6 +14,8 @@ from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, TypeAlias
 
+from structlog import get_logger
+
 from hooks import names
 from hooks.cluster.errors import ClusterError, MalformedObject, NotServed, OutOfTime, Refused
 from hooks.cluster.events import event_body
@@ -28,7 +30,6 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.reports.events import event_about, event_name
 from hooks.sync.pool_history import Clients, PoolHistory
-from hooks.telemetry.log import get_logger
 
 Connect: TypeAlias = Callable[[float], tuple[Api, HistoryApi]]
 """A function that returns API clients whose calls all end within the given number of seconds."""

@@ -12,11 +12,12 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import Final
 
+from structlog import get_logger
+
 from hooks.drain.consequences import Verdict
 from hooks.drain.reasons import Answer, Outcome, Reason, Stage
 from hooks.drain.writes import Finding
 from hooks.lru import LRUCache
-from hooks.telemetry.log import get_logger
 
 LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""

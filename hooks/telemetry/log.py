@@ -22,9 +22,6 @@ from hooks.rotation.model.decision import Decision, LogLine, Step
 LOG_CACHE_SIZE: Final = 10_000
 """The maximum number of entries kept to suppress repeated lines. The least recently used is dropped."""
 
-get_logger: Final = structlog.get_logger
-"""Returns the logger. Other modules use this name, so that :mod:`hooks.telemetry` loads structlog first."""
-
 
 def configure(level: str, stream: TextIO | None = None) -> None:
     """Configure JSON logging for the process. ``level`` is a ``logging`` level name, such as "info"."""
@@ -75,7 +72,7 @@ class SyncLog:
         Events, includes that Event. Write the other lines only if ``landed`` is true, which means that
         all API writes of the sync succeeded. Skip a line that repeats an unchanged condition.
         """
-        log = get_logger()
+        log = structlog.get_logger()
         for report in decision.reports:
             if report.once not in counted and (report.once is not None or not landed):
                 continue

@@ -1,8 +1,8 @@
 """This module defines the ``noderotation`` command (also ``kubectl noderotation``) and lists its subcommands.
 
 Each subcommand has its own module, which defines a click command named ``command``. That module is imported
-only when the subcommand runs, which keeps start-up fast. The ``demo`` subcommand needs the ``simulator``
-package, which is not included in the server's container image.
+only when the subcommand runs, so that the servers never load the forecast. The ``demo`` subcommand needs the
+``simulator`` package, which is not included in the server's container image.
 """
 
 from __future__ import annotations
@@ -20,6 +20,8 @@ from typing import Final
 
 import click
 from typing_extensions import override
+
+from noderotation.wrapping import fit_lines, terminal_width
 
 COMMANDS: Final = MappingProxyType(
     {
@@ -74,8 +76,6 @@ class Commands(click.Group):
         try:
             return super().invoke(ctx)
         except click.ClickException as error:
-            from noderotation.wrapping import fit_lines, terminal_width  # noqa: PLC0415
-
             if isinstance(error, click.NoSuchOption):
                 tried = f"{ctx.invoked_subcommand} {error.option_name}"
                 if tried in _INSTEAD:
@@ -111,8 +111,6 @@ def main() -> None:
     Usage messages show the name of the executable, or ``kubectl noderotation`` if it runs as a kubectl
     plugin.
     """
-    # pydantic would otherwise read the metadata of every installed package.
-    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "__all__")
     with ExitStack() as stack:
         if sys.argv[1:2] in (["plan"], ["suggest"]):
             # These commands keep nearly all of their objects, so garbage collection only costs time.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
@@ -16,20 +16,23 @@ from forecast.inputs import Note
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
 from forecast.report import Report, build_report
+from forecast.selection import SelectionError, narrow, select
 from noderotation.console import print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
 from noderotation.flags.request import PreviewFlags, preview_flags
+from noderotation.flags.request_preview import preview
 from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
+from noderotation.output import rollout, rollout_json
+from noderotation.output.answers.render import render_answer
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import printable
+from noderotation.output.rollout import Answer, confirmation
 from noderotation.output.text import plan_text
-
-if TYPE_CHECKING:
-    from noderotation.output.rollout import Answer
+from noderotation.page.document import render_html, render_svg
 
 _PROGRESS_INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
@@ -94,25 +97,17 @@ def command(
         snapshot, now = read_snapshot(source)
         answer = None
         if asked.images or asked.by is not None:
-            # Only a preview has to wait for the modules that estimate and format a request.
-            from noderotation.flags.request_preview import preview  # noqa: PLC0415
-
             answer = preview(asked, snapshot, now, assumed)
             snapshot = replace(snapshot, fleet=answer.request.applied_to(snapshot.fleet))
         forecast = partial(build_report, snapshot, now, assumed, progress)
         result = answer if answer and is_about_request else forecast()
     if not isinstance(result, Report):
-        from noderotation.output import rollout, rollout_json  # noqa: PLC0415
-
         fields = plan_json(forecast()) if output == "json" else {}
         text = rollout.as_text(result, complete=complete)
         print_result(output, {**fields, "request": rollout_json.as_json(result)}, text)
         raise click.exceptions.Exit(1 if result.estimate.late else 0)
     result = _with_preview_note(result, answer, output) if answer else result
     if output in {"html", "svg"}:
-        # Imported here so that text and JSON output do not have to wait for Jinja to load.
-        from noderotation.page.document import render_html, render_svg  # noqa: PLC0415
-
         drawn = result.plan if result.has_policy else result.alone
         click.echo((render_html(result) if output == "html" else render_svg(drawn)).encode())
     elif output == "json" and not is_narrowed:
@@ -120,10 +115,6 @@ def command(
     elif output == "text" and complete and result.has_policy and not is_narrowed:
         print_text(plan_text(result))
     else:
-        # The full plan does not have to wait for these modules either.
-        from forecast.selection import SelectionError, narrow, select  # noqa: PLC0415
-        from noderotation.output.answers.render import render_answer  # noqa: PLC0415
-
         try:
             selection = select(result, pool, node, workload, next_window=next_window)
         except SelectionError as error:
@@ -136,8 +127,6 @@ def command(
 
 def _with_preview_note(report: Report, answer: Answer, output: str) -> Report:
     """Return the report with a first note about the previewed request and its warnings."""
-    from noderotation.output.rollout import confirmation  # noqa: PLC0415
-
     note = " ".join([confirmation(answer), *answer.request.warnings])
     if output == "svg":
         # The picture has no place for notes.

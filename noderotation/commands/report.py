@@ -27,6 +27,7 @@ from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.history_source import read_archive, saved_by
 from noderotation.inputs.source import Source
 from noderotation.output.history.report_data import report_csv, report_json
+from noderotation.output.history.report_html import report_html
 from noderotation.output.history.report_text import report_text
 from noderotation.output.layout import printable
 from noderotation.wrapping import STANDARD_WIDTH
@@ -177,9 +178,6 @@ def _print(report: AgeReport, output: str, scope: Scope) -> None:
     if output == "json":
         click.echo(to_json(report_json(report)))
     elif output == "html":
-        # Imported here so that the other formats do not have to wait for Jinja to load.
-        from noderotation.output.history.report_html import report_html  # noqa: PLC0415
-
         click.echo(report_html(report).encode())
     elif output == "csv":
         click.echo(report_csv(report).encode(), nl=False)

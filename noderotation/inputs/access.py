@@ -9,15 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import click
 
+from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError, NotConfigured, Unavailable
 from noderotation.console import InputError, print_note
-
-if TYPE_CHECKING:
-    from hooks.cluster.admin import AdminClient
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,10 +27,6 @@ class Access:
     @contextmanager
     def connect(self) -> Iterator[AdminClient]:
         """Yield a client for the cluster, and turn any cluster error into a ClickException."""
-        # Import the Kubernetes client only when it is needed. The import takes longer than a whole command
-        # that reads only files.
-        from hooks.cluster.admin import AdminClient  # noqa: PLC0415
-
         try:
             client = AdminClient(self.kubeconfig, self.context, print_note)
         except NotConfigured as error:

@@ -11,6 +11,7 @@ from forecast.snapshot import Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
+from noderotation.inputs.cluster_reading import open_listing, read_all_pools
 from noderotation.inputs.partial_input import check_completeness
 from noderotation.inputs.snapshot import gc_disabled, parse_snapshot
 from noderotation.inputs.source import Source
@@ -62,9 +63,6 @@ def _from_files(source: Source, notes: list[str]) -> Snapshot:
 
 
 def _from_cluster(source: Source, notes: list[str]) -> Snapshot:
-    # A forecast from files does not have to wait for this import.
-    from noderotation.inputs.cluster_reading import open_listing, read_all_pools  # noqa: PLC0415
-
     with open_listing(source, notes) as listing:
         return read_all_pools(listing)
 

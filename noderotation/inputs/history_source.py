@@ -6,13 +6,14 @@ from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from forecast.history.archive import Archive
 from hooks import names
 from hooks.cluster import resources
+from hooks.cluster.connection import Connection
 from hooks.cluster.errors import NotServed, Refused
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import CannotTell
@@ -20,9 +21,6 @@ from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.documents import STDIN, Document, files_of, source_of
 from noderotation.inputs.snapshot import gc_disabled
 from noderotation.inputs.source import Source
-
-if TYPE_CHECKING:
-    from hooks.cluster.connection import Connection
 
 DUMP_COMMAND: Final = (
     "kubectl get nodeinventories,rotationpolicies,nodepools,nodeclaims,rotationrecords -o json"

@@ -15,17 +15,15 @@ from http import HTTPStatus
 from itertools import islice
 from math import inf
 from statistics import fmean, median_low
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from hooks import names
 from hooks.cluster import resources
+from hooks.cluster.connection import Connection
 from hooks.cluster.errors import NotServed, Refused
 from noderotation.inputs.documents import Document, Json
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
-
-if TYPE_CHECKING:
-    from hooks.cluster.connection import Connection
 
 KINDS: Final = {
     names.POLICY_KIND: resources.ROTATIONPOLICIES,

@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 from typing_extensions import override
 
+from hooks.cluster.admin import AdminClient
 from noderotation.console import CannotTell, InputError, print_caveat
 from noderotation.inputs.access import Access
 from noderotation.inputs.documents import (
@@ -24,9 +25,6 @@ from noderotation.inputs.documents import (
 )
 from noderotation.inputs.helm_values import with_helm_policies
 from noderotation.inputs.times import VALID_YEARS, parse_at_flag
-
-if TYPE_CHECKING:
-    from hooks.cluster.admin import AdminClient
 
 _STALE_AFTER: Final = timedelta(hours=1)
 _MIN_POLL_PAUSE: Final = 2.0

@@ -13,8 +13,11 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final, TypeAlias
 
+import yaml
+
 from noderotation.inputs.file_text import MIB, UnusableText, require_text, whole_if_possible
 from noderotation.inputs.kubectl_noise import without_logs, without_messages
+from noderotation.inputs.kubectl_yaml import load_documents
 
 Parsed: TypeAlias = tuple[int, object]
 """The line in which a value begins, and the value."""
@@ -121,11 +124,6 @@ def _yaml_values(text: str, first_line: int, total_bytes: int) -> Iterator[Parse
             f"Input that is larger than {MAX_YAML_BYTES // MIB} MiB must be JSON. Export the objects "
             "with `kubectl get -o json`."
         )
-    # A command that reads only JSON or a cluster starts faster without these modules.
-    import yaml  # noqa: PLC0415
-
-    from noderotation.inputs.kubectl_yaml import load_documents  # noqa: PLC0415
-
     try:
         for line, value in load_documents(text):
             yield first_line + line, value

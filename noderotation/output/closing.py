@@ -7,16 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
 
 from forecast.model.plan import Plan, PoolPlan
+from forecast.model.pool_status import PoolStatusReport
 from forecast.model.simulated_node import Attempt, SimulatedNode
 from forecast.wording import counted, roughly
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_human_duration
-
-if TYPE_CHECKING:
-    from forecast.model.pool_status import PoolStatusReport
 
 
 def closed_hours(lives: Iterable[SimulatedNode], plan: Plan) -> float:

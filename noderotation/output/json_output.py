@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final, TypeAlias
 
 from forecast.check_report import Row
 from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model import causes
+from forecast.model.pool_status import PoolStatusReport, RotationProgress
+from forecast.model.pre_pull_status import PrePullStatus
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
 from hooks.rotation.model.codes import Finding
@@ -22,10 +24,7 @@ from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
-
-if TYPE_CHECKING:
-    from forecast.model.pool_status import PoolStatusReport, RotationProgress
-    from forecast.model.pre_pull_status import PrePullStatus
+from noderotation.output.rollout_json import progress_json
 
 JsonObject: TypeAlias = dict[str, object]
 _NO_POLICY: Final = (
@@ -162,9 +161,6 @@ def status_json(
     notes: Sequence[Note],
 ) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
-    # `plan` does not have to wait for this import.
-    from noderotation.output.rollout_json import progress_json  # noqa: PLC0415
-
     return {
         "at": now,
         "pools": [

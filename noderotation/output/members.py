@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
 from forecast.check_report import Row
-
-if TYPE_CHECKING:
-    from forecast.model.simulated_node import SimulatedNode
+from forecast.model.simulated_node import SimulatedNode
 
 
 def finding_fields(row: Row, **place: object) -> dict[str, object]:

@@ -6,14 +6,17 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, tzinfo
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, PoolPlan
-from forecast.model.safety_status import describe_broken, describe_trial
+from forecast.model.pool_status import PoolStatusReport, RotationProgress
+from forecast.model.pre_pull_status import PrePullStatus
+from forecast.model.safety_status import SkippedNode, describe_broken, describe_trial
 from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from forecast.model.verification import PendingVerification
 from forecast.wording import counted, local, roughly
 from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.model.durations import format_human_duration
@@ -29,12 +32,6 @@ from hooks.rotation.policy.schedule import (
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
-
-if TYPE_CHECKING:
-    from forecast.model.pool_status import PoolStatusReport, RotationProgress
-    from forecast.model.pre_pull_status import PrePullStatus
-    from forecast.model.safety_status import SkippedNode
-    from forecast.model.verification import PendingVerification
 
 EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}

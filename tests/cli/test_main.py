@@ -45,32 +45,11 @@ def test_the_help_lists_all_in_their_order() -> None:
     assert (result.exit_code, lines) == (0, list(COMMANDS))
 
 
-def test_the_help_loads_none_of_them() -> None:
+def test_the_servers_load_neither_the_forecast_nor_the_simulator() -> None:
+    unwanted = ("forecast", "simulator", "noderotation.inputs", "noderotation.output")
     script = (
-        "import sys; from noderotation.commands.main import main; sys.argv = ['noderotation', '--help']\n"
-        "try: main()\n"
-        "finally: print([name for name in sys.modules if name.startswith('noderotation.')])"
+        "import sys, noderotation.commands.main, noderotation.commands.serve; print(*sys.modules)"
     )
-    ran = subprocess.run(
-        [sys.executable, "-P", "-c", script],
-        env={"PYTHONPATH": str(CLI.parents[1])},
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    assert ran.stdout.splitlines()[-1] == "['noderotation.commands', 'noderotation.commands.main']"
-
-
-@pytest.mark.parametrize(
-    ("name", "unwanted"),
-    [
-        ("serve", ("forecast", "simulator", "noderotation.inputs", "noderotation.output", "rich")),
-        ("check", ("forecast.model", "simulator", "jinja2", "kubernetes")),
-        ("abort", ("forecast", "simulator", "noderotation.output")),
-    ],
-)
-def test_a_subcommand_loads_only_what_it_needs(name: str, unwanted: tuple[str, ...]) -> None:
-    script = f"import sys, noderotation.commands.{name}; print(*sys.modules)"
     ran = subprocess.run(
         [sys.executable, "-P", "-c", script],
         env={"PYTHONPATH": str(CLI.parents[1])},

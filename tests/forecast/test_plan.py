@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -142,18 +140,6 @@ def test_a_file_over_the_limit_is_refused(monkeypatch: pytest.MonkeyPatch) -> No
 def test_names_cannot_steer_a_terminal() -> None:
     said = run("plan --all", policy(), pool(), node("a\x1b[2J\nb", "20h")).stdout
     assert r"a\x1b[2J\nb" in said
-
-
-def test_plan_starts_without_the_modules_that_only_some_plans_need() -> None:
-    optional = {
-        "kubernetes",
-        "jinja2",
-        "forecast.model.request",
-        "hooks.rotation.checks.guards",
-        "noderotation.inputs.listing",
-    }
-    program = f"import sys, noderotation.commands.plan; print({optional} & set(sys.modules))"
-    assert subprocess.check_output([sys.executable, "-c", program], text=True) == "set()\n"
 
 
 def test_windows_that_say_the_same_are_one_line() -> None:
