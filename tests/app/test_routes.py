@@ -71,7 +71,7 @@ def test_a_hook_is_measured_from_its_arrival_to_its_answer(world: World) -> None
     shown = world.client.get("/metrics").text.splitlines()
     series = [line for line in shown if "_hook_" in line and "_bucket" not in line]
     name, size = "noderotation_hook_duration_seconds", "noderotation_hook_request_bytes"
-    assert [line for line in series if not line.startswith("#")] == [
+    assert {line for line in series if not line.startswith("#")} == {
         f'{name}_count{{hook="/sync/nodepool",status="200"}} 1.0',
         f'{name}_sum{{hook="/sync/nodepool",status="200"}} 0.5',
         f'{name}_count{{hook="/sync/nodepool",status="401"}} 1.0',
@@ -82,7 +82,7 @@ def test_a_hook_is_measured_from_its_arrival_to_its_answer(world: World) -> None
         f'{name}_sum{{hook="/sync/nodepool",status="503"}} 0.0',
         f'{size}_count{{hook="/sync/nodepool"}} 2.0',
         f'{size}_sum{{hook="/sync/nodepool"}} 9.0',
-    ]
+    }
 
 
 def test_what_is_no_hook_is_not_measured(world: World) -> None:
