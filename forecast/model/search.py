@@ -161,7 +161,6 @@ class _Reservations(Reservations):
 @dataclass(kw_only=True)
 class _Candidate(Candidate):
     life: SimulatedNode
-    # A reference to the search would be a cycle, and `plan` runs without the garbage collector.
     predictor: HazardPredictor
     canaries: CanaryPredictor
 

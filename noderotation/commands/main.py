@@ -7,7 +7,6 @@ only when the subcommand runs, so that the servers never load the forecast. The 
 
 from __future__ import annotations
 
-import gc
 import importlib
 import importlib.util
 import io
@@ -112,10 +111,6 @@ def main() -> None:
     plugin.
     """
     with ExitStack() as stack:
-        if sys.argv[1:2] in (["plan"], ["suggest"]):
-            # These commands keep nearly all of their objects, so garbage collection only costs time.
-            gc.set_threshold(0)
-            stack.callback(gc.freeze)
         if sys.stdout is None:
             # Standard output is closed. Discard the output, and still return the exit status.
             nowhere = stack.enter_context(Path(os.devnull).open("w", encoding="utf-8"))

@@ -28,7 +28,7 @@ from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, pods_on_query
-from noderotation.inputs.snapshot import AUTOSCALER, gc_disabled
+from noderotation.inputs.snapshot import AUTOSCALER
 from noderotation.inputs.source import Source
 
 Answer = TypeVar("Answer")
@@ -40,16 +40,15 @@ _EVICTION_SERVERS: Final = Query("Pod", labels="app.kubernetes.io/component=evic
 
 def read_all_pools(listing: Listing) -> Snapshot:
     """Return a snapshot of the whole cluster, without the finished Pods that cannot affect a forecast."""
-    with gc_disabled():
-        for kind in KINDS:
-            listing.read(Query(kind, fields=UNFINISHED if kind == "Pod" else ""))
-        _read_drain_settings(listing)
-        snapshot = listing.objects.build()
-        wanted = set(_finished_pod_queries(snapshot.fleet))
-        if not wanted:
-            return snapshot
-        listing.read_cheaply(wanted)
-        return listing.objects.build()
+    for kind in KINDS:
+        listing.read(Query(kind, fields=UNFINISHED if kind == "Pod" else ""))
+    _read_drain_settings(listing)
+    snapshot = listing.objects.build()
+    wanted = set(_finished_pod_queries(snapshot.fleet))
+    if not wanted:
+        return snapshot
+    listing.read_cheaply(wanted)
+    return listing.objects.build()
 
 
 def _read_drain_settings(listing: Listing) -> None:
@@ -106,9 +105,8 @@ class OnDemandReader:
             if not missing:
                 return result
             first = min(map(_turn_of, missing))
-            with gc_disabled():
-                self._listing.read_cheaply(query for query in missing if _turn_of(query) == first)
-                self.snapshot = self._listing.objects.build()
+            self._listing.read_cheaply(query for query in missing if _turn_of(query) == first)
+            self.snapshot = self._listing.objects.build()
 
 
 def _turn_of(query: Query) -> int:

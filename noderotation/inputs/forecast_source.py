@@ -13,7 +13,7 @@ from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
 from noderotation.inputs.cluster_reading import open_listing, read_all_pools
 from noderotation.inputs.partial_input import check_completeness
-from noderotation.inputs.snapshot import gc_disabled, parse_snapshot
+from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
@@ -50,8 +50,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
 
 
 def _from_files(source: Source, notes: list[str]) -> Snapshot:
-    with gc_disabled():
-        loaded = parse_snapshot(source.documents(notes.append))
+    loaded = parse_snapshot(source.documents(notes.append))
     if not loaded.inputs.pools:
         raise InputError(
             f"No NodePool was found in {', '.join(source.files)}. With a file, the cluster is not read."

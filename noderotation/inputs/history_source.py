@@ -19,7 +19,6 @@ from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import CannotTell
 from noderotation.inputs.archive import parse_archive
 from noderotation.inputs.documents import STDIN, Document, files_of, source_of
-from noderotation.inputs.snapshot import gc_disabled
 from noderotation.inputs.source import Source
 
 DUMP_COMMAND: Final = (
@@ -46,12 +45,11 @@ def read_archive(
     source.start()  # An invalid --at is reported before anything is read.
     # A Node can outlive its NodeClaim. It is created later, so the Nodes are read first.
     kinds = {"Node": resources.NODES, **_KINDS} if with_nodes else _KINDS
-    with gc_disabled():
-        archive = (
-            _from_files(source, notes)
-            if source.files
-            else _from_cluster(source, kinds, notes, needs_history=needs_history)
-        )
+    archive = (
+        _from_files(source, notes)
+        if source.files
+        else _from_cluster(source, kinds, notes, needs_history=needs_history)
+    )
     now = source.start()
     # A dump shows nothing about the time after it was taken.
     if (newest := source.time_of_dump(archive.newest, now)) is not None:

@@ -5,10 +5,9 @@ If a kind of object is missing from the input, a note tells the user what the fo
 
 from __future__ import annotations
 
-import gc
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -302,17 +301,3 @@ def _past_timestamps(value: Json) -> Iterator[str]:
         if isinstance(condition, dict):
             values += [condition.get("lastTransitionTime"), condition.get("lastHeartbeatTime")]
     return (text for text in values if isinstance(text, str))
-
-
-@contextmanager
-def gc_disabled() -> Iterator[None]:
-    """Disable Python's cyclic garbage collector during the ``with`` block.
-
-    Parsing a large cluster creates millions of objects without reference cycles, and the collector would
-    waste time scanning them.
-    """
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
