@@ -21,7 +21,7 @@ from hooks.rotation.health.shortages import shortages_on
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.pods import Autoscaler, Budget, Pod
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
 from hooks.rotation.model.records import Shortage, Shortages
 from hooks.rotation.model.selectors import Selector
@@ -38,7 +38,7 @@ STRICT = Budget("db", "shop", app("db"), never_allows=True, expected=1)
 SCALER = Autoscaler("db", "shop", "StatefulSet", "db", 3)
 
 
-def hazards_of(*pods: Pod, wanted: int = 1, **objects: Any) -> list[Hazard]:
+def hazards_of(*pods: Pod, wanted: int | Controller = 1, **objects: Any) -> list[Hazard]:
     reader = reader_of(*(pods or [pod("db-0")]), wanted={"db": wanted}, **objects)
     found = find_hazards(reader, Safety(), OLD, NOW) + job_hazards(reader, POLICY, OLD, NOW)
     assert found
@@ -84,6 +84,12 @@ def test_two_pdbs_are_lasting_unless_an_operator_owns_one(owner: str, expected: 
     assert allowed(pdbs=[STRICT, replace(STRICT, name="all", owner=owner, created=NOW)]) == expected
 
 
+def test_two_pdbs_have_blocked_only_since_the_second_was_created() -> None:
+    first = replace(STRICT, owner="Cluster db", created=LAST_WEEK)
+    second = replace(STRICT, name="all", created=NOW - DAY)
+    assert allowed(pdbs=[first, second]) == NOW + 6 * DAY
+
+
 @pytest.mark.parametrize(
     ("protection", "started", "expected"),
     [
@@ -104,6 +110,33 @@ def test_a_degraded_workload_is_lasting_a_week_after_its_last_pod_failed() -> No
     down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - n * DAY) for n in (1, 2))
     assert allowed(pod("db-0"), *down, wanted=3) == NOW + 6 * DAY
     assert allowed(pod("db-0"), pod("db-1", "other", ready=False), wanted=3) == IMMINENT
+
+
+@pytest.mark.parametrize(
+    ("unavailable_since", "expected"),
+    [
+        pytest.param(LAST_WEEK, NOW, id="a rollout replaced the Pods"),
+        pytest.param(NOW, NOW + 6 * DAY, id="the controller noticed later"),
+    ],
+)
+def test_a_shortage_counts_from_the_earlier_of_the_pods_and_their_controller(
+    unavailable_since: datetime, expected: datetime
+) -> None:
+    controller = Controller(app("db"), 3, unavailable_since=unavailable_since)
+    down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - DAY) for n in (1, 2))
+    assert allowed(pod("db-0"), *down, wanted=controller) == expected
+
+
+def test_a_group_of_workloads_is_lasting_a_week_after_the_last_of_them_lost_a_pod() -> None:
+    quorum = {"noderotation.io/workload": "quorum"}
+    here = pod("a-0", labels={"app": "a", **quorum})
+    down = [
+        pod(f"{name}-0", "other", ready=False, ready_since=since, labels={"app": name, **quorum})
+        for name, since in (("b", LAST_WEEK), ("c", NOW - DAY))
+    ]
+    reader = reader_of(here, *down, wanted={"a": 1, "b": 1, "c": 1})
+    hazards = find_hazards(reader, Safety(), OLD, NOW)
+    assert forcible_from(hazards, Safety(), OLD) == NOW + 6 * DAY
 
 
 @pytest.mark.parametrize(

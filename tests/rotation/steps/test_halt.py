@@ -1,0 +1,43 @@
+"""Tests how long a new node must stay Ready to end a halt that a NotReady node has caused."""
+
+from __future__ import annotations
+
+import pytest
+
+from hooks import names
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.model.records import Failures, Move, Revision
+from hooks.rotation.steps.halt import review_halt
+from tests.rotation.health.objects import MINUTE, NOW, claim, reader_of
+from tests.rotation.steps.views import view_of
+
+STARTED = NOW - 60 * MINUTE
+NEW = Revision("ami-new")
+MOVE = Move("old", STARTED, old=Revision("ami-good"), new=NEW, successor="failed", canary=True)
+
+
+def halt_ends(node: str, ready_for: int, failed_after: int) -> bool:
+    """Return whether the halt ends when only ``node`` is Ready. The times are in minutes."""
+    failures = Failures(1, STARTED + failed_after * MINUTE, MOVE, node_failed=True)
+    reader = reader_of(nodes=[Node(node, ready=True, ready_since=NOW - ready_for * MINUTE)])
+    claims = (claim(name, STARTED, revision=NEW) for name in ("failed", "another"))
+    upkeep = review_halt(view_of(reader, *claims), DEFAULT_POLICY, failures)
+    return upkeep.annotations == {names.VERIFICATION_FAILED: None}
+
+
+@pytest.mark.parametrize(("ready_for", "ends"), [(5, False), (11, False), (12, True)])
+def test_another_node_must_last_as_long_as_the_failed_node_did(ready_for: int, ends: bool) -> None:
+    assert halt_ends("another", ready_for, failed_after=12) is ends
+
+
+@pytest.mark.parametrize(("ready_for", "ends"), [(2, False), (4, False), (5, True)])
+def test_another_node_must_last_for_the_soak_even_if_the_failure_came_sooner(
+    ready_for: int, ends: bool
+) -> None:
+    assert halt_ends("another", ready_for, failed_after=2) is ends
+
+
+@pytest.mark.parametrize(("ready_for", "ends"), [(4, False), (5, True)])
+def test_the_failed_node_itself_only_needs_to_last_for_the_soak(ready_for: int, ends: bool) -> None:
+    assert halt_ends("failed", ready_for, failed_after=12) is ends
