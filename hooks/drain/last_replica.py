@@ -131,22 +131,44 @@ class _Replicas:
 
     def _waiting_since(self) -> datetime | None:
         """Return when the current drain began to wait for this Deployment, or None if it has not."""
-        facts, now = self.facts, self.facts.terms.now
-        uid, since, changed = self.record.uid, self.record.since, self.record.changed
-        if all(pod.uid != uid for pod in self.ready):
-            # Unless the new kept Pod has just been evicted, another tool may have removed the annotation.
-            is_recent = changed is not None and now - changed < RETRY_WITHIN
-            return since if is_recent else facts.case.remembered.denied_since
+        if all(pod.uid != self.record.uid for pod in self.ready):
+            return self._waiting_since_without_kept_pod()
+        since = self.record.since
         if since is None:
             return None
-        until = since + timeout_of(facts.deployment, facts.terms)
+        until = since + timeout_of(self.facts.deployment, self.facts.terms)
+        # The wait timed out long ago, so this is a later drain, which is delayed again.
+        if self.facts.terms.now - until >= FORGET_AFTER:
+            return None
+        if self._is_abandoned(since, until):
+            return None
+        return since
+
+    def _waiting_since_without_kept_pod(self) -> datetime | None:
+        """Return when the wait began, if the ``kept-pod`` annotation names no Ready Pod."""
+        changed = self.record.changed
+        # The new kept Pod has just been evicted, so the recorded wait is that of the current drain.
+        if changed is not None and self.facts.terms.now - changed < RETRY_WITHIN:
+            return self.record.since
+        # Another tool may have removed the annotation. The process remembers the wait as well.
+        return self.facts.case.remembered.denied_since
+
+    def _is_abandoned(self, since: datetime, until: datetime) -> bool:
+        """Return whether the drain has stopped whose wait lasts from ``since`` to ``until``."""
+        others = self._available_beside(self.record.uid)
         # While another Pod is available, a running drain changes the kept Pod regularly, until the timeout.
-        active = max(since, changed or since)
-        others = self._available_beside(uid)
-        has_recovered = any(pod.ready_since > since for pod in others)
-        is_used_up = active > since and until - active < RETRY_WITHIN and not has_recovered
-        is_abandoned = others and now - active >= RETRY_WITHIN and not is_used_up
-        return None if is_abandoned or now - until >= FORGET_AFTER else since
+        # Without such a Pod, the annotation shows no sign of whether the drain still runs.
+        if not others:
+            return False
+        last_activity = max(since, self.record.changed or since)
+        if self.facts.terms.now - last_activity < RETRY_WITHIN:
+            return False
+        # The Deployment has got a new Ready Pod since the wait began, so the old wait is over.
+        if any(pod.ready_since > since for pod in others):
+            return True
+        # A drain that changed the kept Pod right up to the timeout has used up its wait, and has not stopped.
+        is_used_up = last_activity > since and until - last_activity < RETRY_WITHIN
+        return not is_used_up
 
     def _is_overdue(self) -> bool:
         terms, since = self.facts.terms, self._waiting_since()

@@ -105,6 +105,27 @@ def test_the_timeout_survives_restarts(own: Json, seconds: int) -> None:
     assert app.events == [names.DRAIN_LAST_REPLICA, names.DRAIN_TIMEOUT]
 
 
+@pytest.mark.parametrize(("seconds", "allowed"), [(3599, True), (3600, False)])
+def test_a_drain_an_hour_after_the_timeout_waits_again(seconds: int, *, allowed: bool) -> None:
+    app = waiting()
+    app.wait(TIMEOUT + seconds)
+    assert app.allows("a") is allowed
+
+
+def test_the_timeout_survives_the_eviction_of_a_pod_that_has_just_become_the_kept_pod() -> None:
+    app = Replicas("n1", "n1")
+    for _ in range(4):
+        assert not app.allows("a")
+        app.wait(10)
+    assert app.deployment["metadata"]["annotations"][names.DRAIN_KEPT_POD].startswith("uid-b ")
+    app.terminate("b")
+    assert not app.allows("a")
+    app.wait(TIMEOUT - 41)
+    assert not app.allows("a")
+    app.wait(1)
+    assert app.allows("a")
+
+
 def test_the_timeout_survives_a_tool_that_removes_the_annotation() -> None:
     app = Replicas("n1", "n1")
     webhook = app.webhook()

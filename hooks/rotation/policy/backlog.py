@@ -127,41 +127,93 @@ class Backlog:
 
     def with_loads(self, loads: Iterable[Queued]) -> Backlog:
         """Return the backlog with the shared workloads and the slow drains of the given nodes."""
-        policy, changed = self.timetable.policy, dict[str, Demand]()
-        matter = [e for e in loads if e.blocked or (e.workloads and policy.parallelism > 1)]
-        if not matter:
+        relevant = [load for load in loads if self._changes_the_plan(load)]
+        if not relevant:
             return self
-        demands = {e.name: e for e in self.demands}
-        forces = policy.safety.on_last_chance is not OnLastChance.EXPIRE
-        # A drain that waits frees its lane, so it takes its whole time only from nodes of the same workload.
-        if any(each.blocked for each in matter):
-            uses = Counter(name for each in matter for name in each.workloads)
-            matter = [
-                replace(e, evictable=all(uses[name] == 1 for name in e.workloads))
-                if e.blocked
-                else e
-                for e in matter
-            ]
-        skipped = [each for each in matter if each.blocked and policy.safety.enforce]
-        forced = last_chances(policy, skipped, self.now, skipped[0].claim) if skipped else {}
-        for load in matter:
-            each = replace(demands[load.claim.name], workloads=load.workloads)
+        relevant = _with_evictable_marked(relevant)
+        backlog = self.with_slow_drains(relevant)
+        backlog = backlog.postponed_to_last_chance(relevant)
+        return backlog.ordered_by_shared_workloads(relevant)
+
+    def _changes_the_plan(self, load: Queued) -> bool:
+        if load.blocked:
+            return True
+        # With one lane, all nodes are rotated one after another, whichever workloads they share.
+        return bool(load.workloads) and self.timetable.policy.parallelism > 1
+
+    def with_slow_drains(self, loads: Sequence[Queued]) -> Backlog:
+        """Return the backlog with each node's workloads, and with the time that a blocked drain takes."""
+        demands = {each.name: each for each in self.demands}
+        for load in loads:
+            demand = replace(demands[load.claim.name], workloads=load.workloads)
             if load.blocked:
-                each = replace(each, lane_time=time_in_lane(policy, load))
-            if each.name in forced:
-                at = max(each.earliest, forced[each.name] if forces else NEVER)
-                each = replace(each, due=max(each.due, at), drift_due=NEVER, earliest=at)
-            demands[each.name] = changed[each.name] = each
-        # The lanes stay busy only if a workload with many nodes does not wait for all other nodes.
-        chained = [each for each in changed.values() if each.name not in forced]
-        starts = latest_starts(self.time, len(chained), chained) if policy.parallelism > 1 else {}
-        urgency = {
-            each.name: max(self.now, start or ALWAYS) + (each.expiry - each.latest)
-            for each in (chained if starts else ())
-            if (start := starts.get(each.name)) != self.time.last_open(each.latest)
-        }
-        ordered = sorted(demands.values(), key=lambda each: urgency.get(each.name, each.expiry))
-        return replace(self, demands=ordered, urgency=urgency, forced=forced, has_loads=True)
+                demand = replace(demand, lane_time=time_in_lane(self.timetable.policy, load))
+            demands[demand.name] = demand
+        return replace(self, demands=list(demands.values()), has_loads=True)
+
+    def postponed_to_last_chance(self, loads: Sequence[Queued]) -> Backlog:
+        """Return the backlog in which no skipped node starts before its last chance."""
+        policy = self.timetable.policy
+        skipped = [load for load in loads if load.blocked]
+        # With `workloadChecks: Warn`, a blocked node is drained in its turn.
+        if not skipped or not policy.safety.enforce:
+            return replace(self, forced={})
+        forced = last_chances(policy, skipped, self.now, skipped[0].claim)
+        demands = {each.name: each for each in self.demands}
+        for name, last_chance in forced.items():
+            demand = demands[name]
+            if policy.safety.on_last_chance is OnLastChance.EXPIRE:
+                # The node is never drained by force, so it takes no time from the others.
+                start = NEVER
+            else:
+                start = max(demand.earliest, last_chance)
+            # Neither drift nor an early rotation is a reason to force a drain.
+            due = max(demand.due, start)
+            demands[name] = replace(demand, due=due, drift_due=NEVER, earliest=start)
+        return replace(self, demands=list(demands.values()), forced=forced)
+
+    def ordered_by_shared_workloads(self, loads: Sequence[Queued]) -> Backlog:
+        """Return the backlog in which a node comes earlier if nodes of the same workload wait behind it."""
+        demands = {each.name: each for each in self.demands}
+        # A postponed node starts at its last chance, wherever it stands in the order.
+        names = [load.claim.name for load in loads if load.claim.name not in self.forced]
+        urgency = self._urgency_of([demands[name] for name in names])
+        ordered = sorted(self.demands, key=lambda each: urgency.get(each.name, each.expiry))
+        return replace(self, demands=ordered, urgency=urgency)
+
+    def _urgency_of(self, demands: Sequence[Demand]) -> dict[str, datetime]:
+        """Return a time that stands in for the expiry of each node that others of its workload wait for."""
+        # The lanes stay busy only if a workload with many nodes does not wait for all other nodes. A single
+        # lane is busy in any order.
+        if self.timetable.policy.parallelism == 1:
+            return {}
+        # With a lane for each node, only the shared workloads make a node start before its last moment.
+        starts = latest_starts(self.time, len(demands), demands)
+        if not starts:
+            return {}
+        urgency = {}
+        for each in demands:
+            start = starts.get(each.name)
+            if start == self.time.last_open(each.latest):
+                continue
+            # A node that does not fit before the others of its workload should start at once.
+            latest = self.now if start is None else max(self.now, start)
+            urgency[each.name] = latest + (each.expiry - each.latest)
+        return urgency
+
+
+def _with_evictable_marked(loads: Sequence[Queued]) -> list[Queued]:
+    """Return the loads, in which a blocked node counts as evictable if it shares no workload."""
+    nodes_per_workload = Counter(name for load in loads for name in load.workloads)
+    marked = []
+    for load in loads:
+        if load.blocked:
+            # A drain that waits frees its lane, so it takes its whole time only from nodes of its workloads.
+            shares_none = all(nodes_per_workload[name] == 1 for name in load.workloads)
+            marked.append(replace(load, evictable=shares_none))
+        else:
+            marked.append(load)
+    return marked
 
 
 def backlog_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -> Backlog:
