@@ -21,6 +21,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.verification import Soaking, phase_of
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.records import blocks_lane, recovery_deadline
 
@@ -94,7 +95,7 @@ def pending_verifications(
         awaited = tuple(each for each in move.workloads if _is_awaited(fleet, each, move))
         timeout = recovery_deadline(move, safety, awaited)
         # A canary whose Pods turn unready during the soak gets more time, and then soaks again.
-        if move.recovered is not None:
+        if isinstance(phase_of(move), Soaking):
             timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
         if move.canary and move.changes_revision:

@@ -43,7 +43,7 @@ from hooks.rotation.steps.drift import review_drift_probe
 from hooks.rotation.steps.registration import record_registration
 from hooks.rotation.steps.setbacks import record_setbacks
 from hooks.rotation.steps.start import begin, give_way
-from hooks.rotation.steps.verify import review_rotations
+from hooks.rotation.steps.verify.lanes import review_rotations
 
 ContextT = TypeVar("ContextT")
 

@@ -7,6 +7,7 @@ import re
 from hooks import names
 from hooks.drain.progress import TABLE as SYNCS
 from hooks.rotation.reconcile import TABLE
+from hooks.rotation.steps.verify.table import TABLE as VERIFICATION
 from tests.docs.pages import ROOT, section
 
 DEVELOPMENT = ROOT / "docs" / "development"
@@ -21,6 +22,20 @@ def test_the_table_of_steps_matches_the_code() -> None:
         for row in part.rows
     ]
     assert documented == [(name, line.replace("``", "`")) for name, line in first_lines]
+
+
+def test_the_table_of_the_verification_matches_the_code() -> None:
+    text = section((DEVELOPMENT / "rotation.md").read_text(), "Verification")
+    documented = re.findall(r"^\| `([a-z-]+)` \| (.*) \| (.*) \|$", text, re.MULTILINE)
+    rows = [
+        (
+            row.name,
+            ", ".join(phase.__name__ for phase in row.phases),
+            (row.action.__doc__ or "").splitlines()[0].replace("``", "`"),
+        )
+        for row in VERIFICATION
+    ]
+    assert documented == rows
 
 
 def test_the_page_about_the_rotation_lists_every_annotation() -> None:

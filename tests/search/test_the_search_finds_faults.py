@@ -24,7 +24,9 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, halt, placeholder, setbacks, verify, waiting
+from hooks.rotation.steps import finish, halt, placeholder, waiting
+from hooks.rotation.steps.verify import context as verify
+from hooks.rotation.steps.verify import judge
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -158,7 +160,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
         "a lane awaits recovery",
         ((verify, "recovery_deadline", lambda *_: FAR_FUTURE),),
     ),
-    "halt: began without evidence": ("a workload is broken", ((setbacks, "_any_unrelated", _yes),)),
+    "halt: began without evidence": ("a workload is broken", ((judge, "_any_unrelated", _yes),)),
     "halt: ended while a workload was down": (
         "the trial of a halt",
         ((halt, "_evidence_of_recovery", lambda *_: "the template has changed"),),

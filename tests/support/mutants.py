@@ -88,7 +88,9 @@ MUTANTS = (
                 "_ = to_annotation(",
             ),
             Substitution(
-                "hooks/rotation/steps/verify.py", "review = _verify_at_once(view, policy)", "pass"
+                "hooks/rotation/steps/verify/lanes.py",
+                "review = _verify_at_once(view, policy)",
+                "review = Review()",
             ),
         ),
     ),

@@ -14,6 +14,7 @@ from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.verification import Soaking, phase_of
 from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.schedule import failure_pause
@@ -149,7 +150,7 @@ def last_rotation_is_verified(situation: PoolSituation) -> StartBlocker | None:
     move = situation.lane.verifying
     if move is None or not blocks_lane(move, situation.policy):
         return None
-    if move.recovered is not None:
+    if isinstance(phase_of(move), Soaking):
         return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(move.claim))
     detail = (
         f"The next rotation waits until the workloads evicted from NodeClaim {move.claim} "

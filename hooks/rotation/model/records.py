@@ -50,7 +50,10 @@ class Workload(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """The workloads that one rotation moves off a node, and how far they have recovered afterwards."""
+    """The workloads that one rotation moves off a node, and how far they have recovered afterwards.
+
+    :mod:`hooks.rotation.model.verification` shows which fields have a meaning in which phase.
+    """
 
     claim: str
     """The name of the old NodeClaim."""

@@ -25,6 +25,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.verification import Recovering, phase_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.records import blocks_lane
@@ -167,11 +168,13 @@ def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime
     """
     if policy is None or not isinstance(lane.last_rotation_at, datetime):
         return None
-    until, move = add_clamped(lane.last_rotation_at, policy.cooldown_after), lane.verifying
+    until = add_clamped(lane.last_rotation_at, policy.cooldown_after)
     if now < until:
         return until
-    recovering = move is not None and move.recovered is None and blocks_lane(move, policy)
-    return now + POLL_DELAY if recovering else None
+    move = lane.verifying
+    if move is not None and blocks_lane(move, policy) and isinstance(phase_of(move), Recovering):
+        return now + POLL_DELAY
+    return None
 
 
 def find_overlapping_reservation(

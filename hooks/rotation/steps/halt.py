@@ -6,9 +6,9 @@ node's Pods are broken already, so the trial costs no healthy node.
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from enum import StrEnum
 from typing import Final
 
 from hooks import names
@@ -31,25 +31,38 @@ from hooks.rotation.state.records import to_annotation
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
+_MAX_YEARS_AHEAD: Final = 100
+
+
+class Evidence(StrEnum):
+    """Why a halt may end. The value is a clause that follows "because" in the Event."""
+
+    NODE_STAYS_READY = "a new node has stayed Ready"
+    WORKLOADS_RECOVERED = "the workloads have recovered"
+    NEW_REVISION_WORKS = "workloads run on a node with the changed image or template"
 
 
 def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
     """Return the changes that end the NodePool's halt, or that keep its record up to date."""
-    why, trial = "", failures.trial
-    # If the health cannot be read, the NodePool stays halted.
-    with suppress(ReadError):
-        why = _evidence_of_recovery(view, policy, failures)
-        trial = "" if why else _choose_trial(view, failures)
-    if why:
-        event = resumed_event(view.pool, failures, why, view.now)
-        line = LogLine("rotations resumed", (("why", why),), once=event.name)
-        return Upkeep({names.VERIFICATION_FAILED: None}, writes=(event,), reports=(line,))
+    try:
+        evidence = _evidence_of_recovery(view, policy, failures)
+        if evidence is not None:
+            return _resume(view, failures, evidence)
+        trial = _choose_trial(view, failures)
+    except ReadError:
+        # If the health cannot be read, the NodePool stays halted and keeps its trial.
+        trial = failures.trial
     current = replace(failures, deadline=first_deadline(view), trial=trial)
-    return Upkeep(
-        {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)},
-        events=(halted_event(view.pool, current, view.now),),
-        resync_after=_POLL_DELAY,
-    )
+    changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
+    event = halted_event(view.pool, current, view.now)
+    return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
+
+
+def _resume(view: View, failures: Failures, evidence: Evidence) -> Upkeep:
+    why = str(evidence)
+    event = resumed_event(view.pool, failures, why, view.now)
+    line = LogLine("rotations resumed", (("why", why),), once=event.name)
+    return Upkeep({names.VERIFICATION_FAILED: None}, writes=(event,), reports=(line,))
 
 
 def first_deadline(view: View) -> datetime | None:
@@ -57,93 +70,139 @@ def first_deadline(view: View) -> datetime | None:
     ends = (deadline(claim) for claim in view.obs.claims if not claim.deleting)
     first = min((end for end in ends if end is not None), default=None)
     # A deadline that is centuries away is no concern, and cannot be stored.
-    far = first is None or first.year > view.now.year + 100
-    return None if first is None or far else first.replace(microsecond=0)
+    if first is None or first.year > view.now.year + _MAX_YEARS_AHEAD:
+        return None
+    return first.replace(microsecond=0)
 
 
 def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool:
     """Return whether the workload exists, and has not recovered from the rotation that began at ``since``."""
-    # An operator may delete a crashing Pod in order to recreate it, so fewer Pods are no recovery. A
-    # workload without any Pod has been deleted.
-    return bool(missing_pods(reader, workload, since) and read_health(reader, workload).size)
+    # An operator may delete a crashing Pod in order to recreate it, so fewer Pods are no recovery.
+    if not missing_pods(reader, workload, since):
+        return False
+    # A workload without any Pod has been deleted.
+    return read_health(reader, workload).size > 0
+
+
+# --- The trial. ---
 
 
 def _choose_trial(view: View, failures: Failures) -> str:
     """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
-    move = failures.move
-    if any(
-        lane.anchor == failures.trial and lane.delete_decided for lane in view.pool.active_lanes
-    ):
-        return failures.trial
+    # The trial's own drain removes the broken Pod, which must not take the trial away again.
+    for lane in view.pool.active_lanes:
+        if lane.anchor == failures.trial and lane.delete_decided:
+            return failures.trial
+    hosts = _drifted_hosts_of_broken_pods(view, failures.move)
+    # The current trial comes first, so that a rotation in progress is not given up for another one.
+    hosts.sort(key=lambda claim: claim.name != failures.trial)
+    for claim in hosts:
+        if not claim.deleting and _is_outdated(view, failures.move, claim):
+            return claim.name
+    return ""
+
+
+def _drifted_hosts_of_broken_pods(view: View, move: Move) -> list[Claim]:
+    """Return the new NodeClaims that are Drifted, once for each moved Pod that is not Ready there."""
     drifted = {c.node_name: c for c in new_claims(view.obs.claims, move) if c.drifted}
-    pods = (p for each in move.workloads if drifted for p in moved_pods(view.reader, move, each))
-    hosts = (drifted[p.node_name] for p in pods if not p.ready and p.node_name in drifted)
-    current_first = sorted(hosts, key=lambda claim: claim.name != failures.trial)
-    usable = (c.name for c in current_first if not c.deleting and _is_outdated(view, move, c))
-    return next(usable, "")
+    # Until the user changes the image or the template, no Pod needs to be read.
+    if not drifted:
+        return []
+    hosts = []
+    for workload in move.workloads:
+        unready = [pod for pod in moved_pods(view.reader, move, workload) if not pod.ready]
+        hosts += [drifted[pod.node_name] for pod in unready if pod.node_name in drifted]
+    return hosts
 
 
 def _is_outdated(view: View, move: Move, claim: Claim) -> bool:
     """Return whether the NodePool's next node would differ from this new node."""
-    # Karpenter's condition is the judge, because it compares hashes only within one hash version. But a node
-    # that was Drifted from its creation would be replaced by another one, again and again.
-    if not claim.drifted or claim.revision.nodepool_hash != view.pool.template_hash:
-        return claim.drifted
+    # Karpenter's condition is the judge, because it compares hashes only within one hash version.
+    if not claim.drifted:
+        return False
+    # The template has changed since the node was created.
+    if claim.revision.nodepool_hash != view.pool.template_hash:
+        return True
+    # A node that was Drifted from its creation would be replaced by another such node, again and again.
     if claim.node_name == move.successor:
         return not move.drifted
     return not drifted_early(view.reader, claim)
 
 
-def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> str:
-    """Return why the halt may end, as a clause that follows "because", or ""."""
-    reader, move, soak = view.reader, failures.move, policy.safety.canary_soak
-    if any(
-        is_still_broken(reader, each, move.started)
-        or may_be_crash_looping(reader, move, each, view.now - soak)
-        for each in move.workloads
-    ):
-        return ""
-    if failures.node_failed:
-        if _new_nodes_stay_ready(view, policy, failures):
-            return "a new node has stayed Ready"
-    elif _run_on_current_nodes(view, move):
-        return "the workloads have recovered"
-    # The workloads were deleted or scaled down, or have moved to old nodes. None of that proves anything.
-    successor, revision = successor_claim(view.obs.claims, move), expected_revision(view.obs)
-    changed = revision != move.new if successor is None else _is_outdated(view, move, successor)
-    proof = proven_at(reader, view.obs.claims, revision, soak, view.now) if changed else None
-    proven = proof is not None and proof <= view.now
-    return "workloads run on a node with the changed image or template" * proven
+# --- The end of the halt. ---
+
+
+def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> Evidence | None:
+    """Return why the halt may end, or None if it must continue."""
+    move = failures.move
+    soak = policy.safety.canary_soak
+    for workload in move.workloads:
+        if is_still_broken(view.reader, workload, move.started):
+            return None
+        # A crash-looping Pod is Ready between two crashes.
+        if may_be_crash_looping(view.reader, move, workload, view.now - soak):
+            return None
+    # What has failed must be seen to work: a node if a node failed, and otherwise the workloads.
+    if failures.node_failed and _new_nodes_stay_ready(view, policy, failures):
+        return Evidence.NODE_STAYS_READY
+    if not failures.node_failed and _run_on_current_nodes(view, move):
+        return Evidence.WORKLOADS_RECOVERED
+    # The workloads were deleted or scaled down, or have moved to old nodes. None of that proves anything,
+    # so only another revision can end the halt.
+    if _changed_revision_is_proven(view, policy, move):
+        return Evidence.NEW_REVISION_WORKS
+    return None
+
+
+def _changed_revision_is_proven(view: View, policy: Policy, move: Move) -> bool:
+    """Return whether the NodePool's next node will differ from the failed one, and is known to work."""
+    revision = expected_revision(view.obs)
+    successor = successor_claim(view.obs.claims, move)
+    # While the failed node exists, its Drifted condition shows whether anything has changed.
+    if successor is not None and not _is_outdated(view, move, successor):
+        return False
+    # Afterwards only the stored revision is left to compare with.
+    if successor is None and revision == move.new:
+        return False
+    proof = proven_at(view.reader, view.obs.claims, revision, policy.safety.canary_soak, view.now)
+    return proof is not None and proof <= view.now
 
 
 def _run_on_current_nodes(view: View, move: Move) -> bool:
     """Return whether a moved Pod is Ready on a node that is like the nodes that Karpenter launches now."""
     current = {c.node_name for c in view.obs.claims if not c.drifted or c.created >= move.started}
-    pods = (pod for each in move.workloads for pod in moved_pods(view.reader, move, each))
-    return any(pod.ready and pod.node_name in {move.successor, *current} for pod in pods)
+    # The successor is the node that was blamed, so a recovery there counts even if the node is Drifted.
+    current.add(move.successor)
+    for workload in move.workloads:
+        for pod in moved_pods(view.reader, move, workload):
+            if pod.ready and pod.node_name in current:
+                return True
+    return False
 
 
 def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> bool:
-    """Return whether the failed successor, or a node created since, has stayed Ready for long enough.
-
-    If every new node fails after a few minutes, the workloads recover for a while on each of them. Another
-    node must therefore last for ``canarySoak``, and for longer than the successor did.
-    """
-    move, soak = failures.move, policy.safety.canary_soak
+    """Return whether the failed successor, or a node created since, has stayed Ready for long enough."""
+    move = failures.move
+    soak = policy.safety.canary_soak
     successor = successor_claim(view.obs.claims, move)
-    witnesses = sorted(
-        (c for c in view.obs.claims if c is successor or c.created >= move.started),
-        key=lambda claim: (claim is not successor, claim.created),
-    )
-    longer = max(soak, failures.at - move.started)
-    return any(
-        _has_been_ready(view, claim, soak if claim is successor else longer)
-        for claim in witnesses[:_MAX_NODES_TO_READ]
-    )
+    witnesses = [c for c in view.obs.claims if c is successor or c.created >= move.started]
+    # The oldest nodes have had the most time to be Ready.
+    witnesses.sort(key=lambda claim: (claim is not successor, claim.created))
+    # If every new node fails after a few minutes, the workloads recover for a while on each of them. Another
+    # node must therefore last for `canarySoak`, and for as long as the successor did.
+    time_to_failure = failures.at - move.started
+    for claim in witnesses[:_MAX_NODES_TO_READ]:
+        span = soak if claim is successor else max(soak, time_to_failure)
+        if _has_been_ready(view, claim, span):
+            return True
+    return False
 
 
 def _has_been_ready(view: View, claim: Claim, span: timedelta) -> bool:
     node = view.reader.node(claim.node_name) if claim.node_name else None
     if node is None or not node.ready or is_out_of_service(node, claim):
         return False
-    return not isinstance(node.ready_since, datetime) or view.now - node.ready_since >= span
+    # Without a valid time, the node could never end the halt.
+    if not isinstance(node.ready_since, datetime):
+        return True
+    return view.now - node.ready_since >= span

@@ -1,8 +1,7 @@
 """Records the workloads that rotations have broken, and counts the rotations that the new nodes have failed.
 
-A broken workload only blocks its own nodes. A rotation counts as failed on evidence against the new nodes:
-the rotation itself has shown a fault of an unproven revision, or rotations have broken two unrelated
-workloads without a success in between. :mod:`hooks.rotation.steps.halt` acts on the count.
+A broken workload only blocks its own nodes. :mod:`hooks.rotation.steps.verify.judge` decides whether a
+rotation counts as failed, and :mod:`hooks.rotation.steps.halt` acts on the count.
 """
 
 from __future__ import annotations
@@ -10,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import combinations
 from typing import Final
 
 from hooks import names
@@ -25,7 +23,8 @@ from hooks.rotation.reports.safety_events import failed_verification_event, not_
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps.halt import first_deadline, is_still_broken, review_halt
-from hooks.rotation.steps.verify import Review, Setback
+from hooks.rotation.steps.verify.judge import counts_as_failure
+from hooks.rotation.steps.verify.review import Review, Setback
 
 _MAX_BROKEN: Final = 50
 """The number of broken workloads that a NodePool records. The oldest are forgotten first."""
@@ -44,7 +43,7 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
         identities = {each.workload.identity for each in setback.broken}
         broken = [*(e for e in broken if e.workload.identity not in identities), *setback.broken]
         suspects = [each for each in broken if each.suspect]
-        if setback.blames_nodes or failures is not None or _any_unrelated(suspects):
+        if counts_as_failure(setback, failures, suspects):
             latest = _failure_of(view, setback, suspects)
             upkeep += _report_failure(view, latest)
             failures = latest if failures is None else _add_failure(failures, latest)
@@ -93,16 +92,14 @@ def _cleared(broken: Sequence[Broken]) -> list[Broken]:
     return [replace(each, suspect=False) for each in broken]
 
 
-def _any_unrelated(broken: Sequence[Broken]) -> bool:
-    return any(set(one.groups).isdisjoint(other.groups) for one, other in combinations(broken, 2))
-
-
 def _failure_of(view: View, setback: Setback, suspects: Sequence[Broken]) -> Failures:
     """Return the record of a failed rotation, together with the earlier ones that it now counts as failed."""
     move, successor = setback.move, successor_claim(view.obs.claims, setback.move)
     workloads = {each.identity: each for each in (*move.workloads, *(e.workload for e in suspects))}
     # Pods that were created since then count as moved. After a node's failure, the time measures its life.
-    starts = (move.started, *(each.started for each in suspects if setback.broken))
+    starts = [move.started]
+    if setback.broken:
+        starts += [each.started for each in suspects]
     return Failures(
         count=len({move.claim, *(each.claim for each in suspects)}),
         at=view.now.replace(microsecond=0),
@@ -120,16 +117,22 @@ def _failure_of(view: View, setback: Setback, suspects: Sequence[Broken]) -> Fai
 
 def _add_failure(earlier: Failures, latest: Failures) -> Failures:
     workloads = {each.identity: each for each in (*latest.move.workloads, *earlier.move.workloads)}
+    # After a node's failure, the start measures that node's life, so an earlier start would be wrong.
+    started = latest.move.started
+    if not latest.node_failed:
+        started = min(started, earlier.move.started)
     move = replace(
         latest.move,
         workloads=tuple(workloads.values())[:_MAX_WORKLOADS],
         # The old node of a later failure may already have had the bad image.
         old=earlier.move.old,
-        started=min(latest.move.started, (latest if latest.node_failed else earlier).move.started),
+        started=started,
     )
-    # The workloads of one rotation can be judged at different times.
-    repeated = latest.move.claim == earlier.move.claim
-    return replace(latest, count=earlier.count + latest.count - repeated, move=move)
+    count = earlier.count + latest.count
+    # The workloads of one rotation can be judged at different times, but the rotation fails only once.
+    if latest.move.claim == earlier.move.claim:
+        count -= 1
+    return replace(latest, count=count, move=move)
 
 
 def _report_failure(view: View, failure: Failures) -> Upkeep:

@@ -53,7 +53,9 @@ BROKEN_PROMISES = (
                 "min(missing, key=lambda each: each.since, default=None)",
                 "None",
             ),
-            Substitution("hooks/rotation/steps/verify.py", "next(lagging, None)", "None"),
+            Substitution(
+                "hooks/rotation/steps/verify/context.py", "in self.move.workloads:", "in ():"
+            ),
         ),
     ),
     _without(

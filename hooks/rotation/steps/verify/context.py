@@ -1,0 +1,123 @@
+"""Gives the rows of the verification's table their view of one lane's last rotation.
+
+Attributes marked ``@lazy`` are computed once, on first use, and may read from the API server.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Generic, TypeVar
+
+from hooks import names
+from hooks.lazy import lazy
+from hooks.rotation.context import View
+from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.lane import Lane, lane_key
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.verification import Recovering, Soaking, VerificationPhase
+from hooks.rotation.state.records import recovery_deadline
+from hooks.rotation.steps.verify.judge import judge_overdue
+from hooks.rotation.steps.verify.review import Setback
+from hooks.rotation.steps.verify.successor import with_successor
+
+Phase_co = TypeVar("Phase_co", bound=VerificationPhase, covariant=True)
+
+
+class Verification(Generic[Phase_co]):
+    """The verification of one lane's last rotation, as one sync sees it."""
+
+    def __init__(self, view: View, policy: Policy, lane: Lane, move: Move, phase: Phase_co) -> None:
+        self.view = view
+        self.now = view.now
+        self.policy = policy
+        self.safety = policy.safety
+        # The lane's `verifying` annotation: its key, the stored record, and that record's phase.
+        self.key = lane_key(lane.number, names.VERIFYING)
+        self.move = move
+        self.phase = phase
+        self.completed = move.completed or move.started
+
+    @lazy
+    def lagging(self) -> list[Workload]:
+        """The workloads that lack Ready Pods. The list may end at the first one that still has time."""
+        found = []
+        for workload in self.move.workloads:
+            if not missing_pods(self.view.reader, workload, self.move.started):
+                continue
+            found.append(workload)
+            # Unless some start slowly, all workloads have the same time. Reading more would change nothing.
+            if not self.move.startups and self._has_time(workload):
+                break
+        return found
+
+    @lazy
+    def awaited(self) -> list[Workload]:
+        """The lagging workloads that still have time to recover."""
+        return [each for each in self.lagging if self._has_time(each)]
+
+    def _has_time(self, workload: Workload) -> bool:
+        deadline = recovery_deadline(self.move, self.safety, (workload,))
+        # The time to recover may have run out during the soak, without any fault of the workload.
+        if isinstance(self.phase, Soaking):
+            deadline = add_clamped(deadline, self.safety.canary_soak)
+        return self.now < deadline
+
+    @lazy
+    def overdue_setback(self) -> Setback | None:
+        """What is broken among the lagging workloads that have run out of time, or None if nothing is."""
+        overdue = [each for each in self.lagging if not self._has_time(each)]
+        return judge_overdue(self.view, self.safety, self.move, overdue)
+
+    @lazy
+    def move_with_successor(self) -> Move:
+        """The record, with the first new node as its successor if the rotation had no surge."""
+        return with_successor(self.view, self.safety, self.move)
+
+    @property
+    def _needs_proof(self) -> bool:
+        # A rotation without a surge could not know which revision it would get.
+        return self.safety.enforce and (self.move.canary or not self.move.surge)
+
+    @lazy
+    def proof(self) -> datetime | None:
+        """When the new revision was or will be proven. None if no Pod runs on it, or no proof is needed."""
+        if not self._needs_proof:
+            return None
+        revision = self.move_with_successor.new
+        soak = self.safety.canary_soak
+        return proven_at(self.view.reader, self.view.obs.claims, revision, soak, self.now)
+
+    @property
+    def lacks_proof(self) -> bool:
+        """Whether the rotation tests a revision on which no Ready node runs a Ready workload Pod."""
+        return self._needs_proof and self.move_with_successor.tests_revision and self.proof is None
+
+    @property
+    def recovered(self) -> datetime:
+        """When the workloads had recovered. Use this only if none is awaited."""
+        if isinstance(self.phase, Soaking):
+            return self.phase.recovered
+        return self.now.replace(microsecond=0)
+
+    @property
+    def soak_end(self) -> datetime:
+        """When the soak of the recovered workloads ends, or the current time if no soak is needed."""
+        # Pods that landed on old nodes prove nothing, so there is nothing to wait for. The next rotation is
+        # then a canary again.
+        if self.proof is None:
+            return self.now
+        # A soak adds nothing if the old node had the same revision.
+        if not self.move_with_successor.changes_revision:
+            return self.now
+        soaked = add_clamped(self.recovered, self.safety.canary_soak)
+        # After a relapse, a proof by some other Pod does not end the soak.
+        if self.move.relapsed:
+            return soaked
+        return min(self.proof, soaked)
+
+
+PendingVerification = Verification[Recovering | Soaking]
+AnyVerification = Verification[VerificationPhase]

@@ -1,0 +1,69 @@
+"""Reviews the verifications of all lanes together, because they share one count of failures.
+
+A verification begins when the old NodeClaim is gone, and is stored in the lane's ``verifying`` annotation.
+:mod:`hooks.rotation.steps.setbacks` keeps the count.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import Decision, Step, Upkeep
+from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.lane import lane_key
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.state.records import to_annotation
+from hooks.rotation.steps.verify.long_drain import review_long_drain
+from hooks.rotation.steps.verify.review import Review
+from hooks.rotation.steps.verify.table import review_verification
+from hooks.rotation.steps.verify.watch import with_watch
+
+_NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
+"""The settings by which a verification ends if no valid RotationPolicy applies any more."""
+
+
+def review_rotations(view: View, decision: Decision) -> Review:
+    """Advance the verification of each lane's last rotation, and watch the successor of a verified one.
+
+    ``decision`` is what this sync has decided for the lane of ``view``.
+    """
+    policy = view.governance.policy or _NO_POLICY
+    is_verifying = any(lane.verifying is not None for lane in view.pool.lanes)
+    if decision.step is Step.COMPLETED and not is_verifying:
+        # The end of a rotation causes another sync, which reviews the other lanes' drains.
+        review = _verify_at_once(view, policy)
+    else:
+        review = _review_each_lane(view, policy)
+    return with_watch(view, policy, decision, review)
+
+
+def _review_each_lane(view: View, policy: Policy) -> Review:
+    review = Review()
+    for lane in view.pool.lanes:
+        if lane.verifying is not None:
+            review += review_verification(view, policy, lane, lane.verifying)
+    for lane in view.pool.active_lanes:
+        review += review_long_drain(view, policy.safety, lane)
+    return review
+
+
+def _verify_at_once(view: View, policy: Policy) -> Review:
+    """Verify the rotation that this sync completes, if its workloads have already recovered.
+
+    That saves a sync, because Pods are usually Ready again before the old instance has terminated. Any
+    other result is left to the next sync, which finds the ``verifying`` annotation in its request.
+    """
+    moving = view.lane.moving
+    if moving is None or moving.canary or not moving.surge:
+        return Review()
+    move = replace(moving, completed=view.now.replace(microsecond=0))
+    review = review_verification(view, policy, view.lane, move)
+    if review.verified is None:
+        return Review()
+    # The record is stored even without a cooldown, because the successor still has its markers.
+    key = lane_key(view.lane.number, names.VERIFYING)
+    return review + Review(Upkeep({key: to_annotation(review.verified)}))

@@ -1,0 +1,42 @@
+"""Defines what a sync finds out when it reviews the finished rotations of a NodePool."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from hooks.rotation.model.decision import Upkeep
+from hooks.rotation.model.records import Broken, Move
+
+
+@dataclass(frozen=True, slots=True)
+class Setback:
+    """A rotation after which workloads have not recovered, or whose successor has turned NotReady."""
+
+    move: Move
+    """The rotation. Its ``workloads`` are the affected ones."""
+    blames_nodes: bool
+    """Whether this rotation alone is evidence against the new nodes."""
+    broken: tuple[Broken, ...] = ()
+    """The workloads that have not recovered. It is empty if the successor has turned NotReady."""
+    on_new_nodes: bool = True
+    """Whether a Pod fails on a new node, proven or not, or has no node at all."""
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """What one sync found out about the NodePool's finished rotations."""
+
+    upkeep: Upkeep = field(default_factory=Upkeep)
+    setbacks: tuple[Setback, ...] = ()
+    succeeded: bool = False
+    """Whether a rotation has just shown that new nodes can run workloads."""
+    verified: Move | None = None
+    """The record of a rotation whose verification has just ended without a failure."""
+
+    def __add__(self, other: Review) -> Review:
+        return Review(
+            self.upkeep + other.upkeep,
+            self.setbacks + other.setbacks,
+            self.succeeded or other.succeeded,
+            self.verified or other.verified,
+        )

@@ -1,0 +1,49 @@
+"""Finds the successor of a finished rotation, and whether that node is still Ready."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from hooks.rotation.checks.guards import is_being_removed
+from hooks.rotation.context import View
+from hooks.rotation.health.revisions import proven_at
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.records import Move
+
+
+def with_successor(view: View, safety: Safety, move: Move) -> Move:
+    """Return the record with a successor. For a rotation without a surge, that is the first new node."""
+    if move.successor:
+        return move
+    new_claims = [c for c in view.obs.claims if c.created >= move.started and not c.deleting]
+    if not new_claims:
+        return move
+    first = min(new_claims, key=lambda claim: (not claim.ready, claim.created, claim.name))
+    # A node that is still starting must not be taken for a successor that has turned NotReady.
+    node = first.node_name if first.ready else ""
+    move = replace(move, successor=node, new=first.revision, drifted=first.drifted)
+    if move.tests_revision or not move.changes_revision:
+        return move
+    # The node may have another revision than the one that was expected when the rotation started.
+    proof = proven_at(view.reader, view.obs.claims, move.new, safety.canary_soak, move.started)
+    if proof is not None and proof <= move.started:
+        return move
+    return replace(move, proven=False)
+
+
+def successor_has_failed(view: View, move: Move) -> bool:
+    """Return whether the successor is NotReady. Its Node is not read if the request shows it as Ready."""
+    known = view.node_named(move.successor)
+    if known is not None and known.ready:
+        return False
+    return successor_is_not_ready(view, move)
+
+
+def successor_is_not_ready(view: View, move: Move) -> bool:
+    """Return whether the API server shows the successor as NotReady, although it is not being removed."""
+    if not move.successor:
+        return False
+    node = view.reader.node(move.successor)
+    if node is None or node.ready:
+        return False
+    return not is_being_removed(node, view.claim_of(node))

@@ -1,0 +1,213 @@
+"""Chooses what a sync does for the verification of one lane's last rotation.
+
+``TABLE`` is the state machine, and :mod:`hooks.rotation.model.verification` defines its phases. A sync calls
+the action of the first row that applies to the stored phase and whose condition is true.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Final, Generic, TypeVar
+
+from hooks.rotation.context import View
+from hooks.rotation.health.recovery import has_relapsed
+from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import Move
+from hooks.rotation.model.verification import (
+    Recovering,
+    Soaking,
+    VerificationPhase,
+    Verified,
+    phase_of,
+)
+from hooks.rotation.selection.candidates import is_pressed_for_time
+from hooks.rotation.state.records import startup_allowance
+from hooks.rotation.steps.verify import actions
+from hooks.rotation.steps.verify.context import AnyVerification, PendingVerification, Verification
+from hooks.rotation.steps.verify.judge import (
+    judge_stall,
+    stalls_on_canary,
+    unproven_successor_has_failed,
+)
+from hooks.rotation.steps.verify.review import Review, Setback
+from hooks.rotation.steps.verify.successor import successor_is_not_ready
+from hooks.rotation.steps.waiting import may_wait_from
+
+PhaseT = TypeVar("PhaseT", bound=VerificationPhase)
+
+
+@dataclass(frozen=True, slots=True)
+class Row(Generic[PhaseT]):
+    """One rule of the verification: if its condition is true, the sync calls ``action``."""
+
+    name: str
+    phases: tuple[type[PhaseT], ...]
+    condition: Callable[[Verification[PhaseT]], bool]
+    action: Callable[[Verification[PhaseT]], Review]
+
+    def review(self, verification: Verification[PhaseT]) -> Review | None:
+        """Return the result of the action, or None if the condition is false."""
+        return self.action(verification) if self.condition(verification) else None
+
+
+@dataclass(frozen=True, slots=True)
+class SetbackRow(Generic[PhaseT]):
+    """One rule of the verification: if ``find`` returns a setback, the sync passes it to ``action``."""
+
+    name: str
+    phases: tuple[type[PhaseT], ...]
+    find: Callable[[Verification[PhaseT]], Setback | None]
+    action: Callable[[Verification[PhaseT], Setback], Review]
+
+    def review(self, verification: Verification[PhaseT]) -> Review | None:
+        """Return the result of the action, or None if there is no such setback."""
+        setback = self.find(verification)
+        return None if setback is None else self.action(verification, setback)
+
+
+def _always(_: AnyVerification) -> bool:
+    return True
+
+
+def _successor_has_failed(verification: AnyVerification) -> bool:
+    # The request includes the successor while it has its markers. That must do for a verified rotation.
+    is_in_request = verification.view.node_named(verification.move.successor) is not None
+    if isinstance(verification.phase, Verified) and not is_in_request:
+        return False
+    return unproven_successor_has_failed(verification.view, verification.move)
+
+
+# --- Conditions for workloads whose time has run out. ---
+
+
+def _broken_beside_slow_workloads(verification: PendingVerification) -> Setback | None:
+    # A slow workload does not delay the verdict on the others. With `workloadChecks: Warn` no halt depends
+    # on the verdict, so it can wait.
+    if verification.awaited and verification.safety.enforce:
+        return verification.overdue_setback
+    return None
+
+
+def _broken_without_a_halt(verification: PendingVerification) -> Setback | None:
+    # With `workloadChecks: Warn` no halt follows, so Recreate would delete one node after another.
+    if verification.safety.enforce or verification.move.surge:
+        return None
+    setback = _broken_at_the_end(verification)
+    if setback is None or not setback.on_new_nodes:
+        return None
+    return setback
+
+
+def _broken_at_the_end(verification: PendingVerification) -> Setback | None:
+    if verification.awaited:
+        return None
+    return verification.overdue_setback
+
+
+# --- Conditions for workloads that still have time. ---
+
+
+def _awaits_only_slow_workloads(verification: Verification[Recovering]) -> bool:
+    phase = verification.phase
+    if phase.waiting or not verification.awaited:
+        return False
+    # A canary runs alone. Without a surge, only the recovery shows that the capacity is back.
+    if phase.canary or not phase.rotation.surge:
+        return False
+    if verification.now < may_wait_from(verification.policy, verification.completed):
+        return False
+    waited = verification.now - verification.completed
+    return all(waited < startup_allowance(verification.move, e) for e in verification.awaited)
+
+
+def _pod_has_relapsed(verification: Verification[Soaking]) -> bool:
+    if not verification.awaited:
+        return False
+    reader = verification.view.reader
+    workload = verification.awaited[0]
+    return has_relapsed(reader, verification.move, workload, verification.phase.recovered)
+
+
+def _pod_has_stalled(verification: PendingVerification) -> bool:
+    # One stalled workload is evidence enough.
+    if verification.phase.stalled or not verification.awaited:
+        return False
+    workload = verification.awaited[0]
+    return stalls_on_canary(verification.view, verification.safety, verification.move, workload)
+
+
+def _awaits_workloads(verification: PendingVerification) -> bool:
+    return bool(verification.awaited)
+
+
+# --- Conditions for workloads that have recovered. ---
+
+
+def _proof_finds_successor_not_ready(verification: PendingVerification) -> bool:
+    # The request can still show the successor as Ready when the search for a proof finds it NotReady.
+    if not verification.lacks_proof:
+        return False
+    return successor_is_not_ready(verification.view, verification.move_with_successor)
+
+
+def _recovered_only_elsewhere(verification: PendingVerification) -> Setback | None:
+    # If another Pod runs on the revision, the stalled Pod had a fault of its own.
+    if not verification.lacks_proof:
+        return None
+    return judge_stall(verification.view, verification.safety, verification.move)
+
+
+def _must_soak(verification: PendingVerification) -> bool:
+    if verification.now >= verification.soak_end:
+        return False
+    # A Pod that has relapsed must pass a whole soak, even if a node expires in the meantime.
+    if verification.phase.relapsed:
+        return True
+    governed = verification.view.governed
+    return governed is None or not is_pressed_for_time(governed.situation)
+
+
+_PENDING: Final = (Recovering, Soaking)
+
+TABLE: Final[tuple[Row[Any] | SetbackRow[Any], ...]] = (
+    Row(
+        "successor-failed", (*_PENDING, Verified), _successor_has_failed, actions.fail_for_successor
+    ),
+    Row("cool-down", (Verified,), _always, actions.cool_down),
+    # Workloads have run out of time, and are broken.
+    SetbackRow("some-broken", _PENDING, _broken_beside_slow_workloads, actions.report_some_broken),
+    SetbackRow("keep-lane", _PENDING, _broken_without_a_halt, actions.keep_lane_of_broken),
+    SetbackRow("broken", _PENDING, _broken_at_the_end, actions.end_with_broken_workloads),
+    # Workloads still have time to recover.
+    Row("free-lane", (Recovering,), _awaits_only_slow_workloads, actions.free_lane),
+    Row("relapse", (Soaking,), _pod_has_relapsed, actions.relapse),
+    Row("record-stall", _PENDING, _pod_has_stalled, actions.record_stall),
+    Row("await-workloads", _PENDING, _awaits_workloads, actions.await_workloads),
+    # No workload is awaited or broken.
+    Row(
+        "successor-not-ready",
+        _PENDING,
+        _proof_finds_successor_not_ready,
+        actions.fail_for_successor,
+    ),
+    SetbackRow(
+        "recovered-elsewhere", _PENDING, _recovered_only_elsewhere, actions.fail_for_stalled_pod
+    ),
+    Row("soak", _PENDING, _must_soak, actions.soak),
+    Row("pass", _PENDING, _always, actions.pass_verification),
+)
+
+
+def review_verification(view: View, policy: Policy, lane: Lane, move: Move) -> Review:
+    """Return what the sync should change and report for ``move``, the lane's finished rotation."""
+    verification = Verification(view, policy, lane, move, phase_of(move))
+    rows = (row for row in TABLE if isinstance(verification.phase, row.phases))
+    reviews = (row.review(verification) for row in rows)
+    try:
+        # The last row of each phase always matches.
+        return next(review for review in reviews if review is not None)
+    except ReadError as error:
+        return actions.await_api_server(verification, error)
