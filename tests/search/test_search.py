@@ -185,11 +185,10 @@ def test_which_nodes_are_rotated_while_no_pod_moves_or_starts(
 
 
 def test_the_search_includes_a_pass_that_remembers_why_it_skipped_a_node() -> None:
-    beginning = _named("a degraded workload")
-    steps = ("a pass begins", "a pass begins with remembered results")
-    first, second = again(beginning, steps)
-    assert list(second.state.remembered.examined) == [uid_of("old")]
+    steps = ("a pass begins", "the NodePool is updated", "a pass begins with remembered results")
+    first, _, last = again(_named("two lanes"), steps)
     assert first.state.remembered.examined == {}
+    assert list(last.state.remembered.examined) == [uid_of("other")]
 
 
 def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> None:
