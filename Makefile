@@ -28,8 +28,13 @@ unexport PYTHONDONTWRITEBYTECODE
 .NOTPARALLEL:
 .PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons lock clean
 
+EVERYDAY := cli demo test check fix test-slow e2e search twin clean
+TARGETS = grep -hE '^[a-z0-9-]+:.*\#\# ' Makefile | sed -E 's/^([a-z0-9-]+):.*\#\# /  \1\t/'
 help: ## show this list of targets
-	@grep -hE '^[a-z0-9-]+:.*## ' Makefile | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | expand -t 15
+	@echo 'Everyday targets:'
+	@for target in $(EVERYDAY); do $(TARGETS) | grep "^  $$target[[:blank:]]"; done | expand -t 24
+	@printf '\nOther targets:\n'
+	@$(TARGETS) | grep -v $(EVERYDAY:%=-e '^  %[[:blank:]]') | expand -t 24
 
 demo: $(VENV)/.wheel ## rotate the nodes of a NodePool in a simulated cluster (takes about a minute)
 	$(VENV)/bin/noderotation demo $(ARGS)

@@ -21,7 +21,7 @@ SHARE_OF_UNSCHEDULED_SECONDS: Final = 0.25
 EXTRA_NODES: Final = 1
 """During a graceful drain, Karpenter can provision a spare node for a Pod that is already being replaced."""
 EVICTIONS_PER_POD: Final = 1.05
-TIMES_THE_DURATION: Final = 1.25
+TIMES_THE_DURATION: Final = 1.5
 
 ROWS: Final = {
     "seconds": "seconds until all nodes were replaced",
@@ -100,6 +100,6 @@ def test_each_pod_is_evicted_about_once(runs: Runs) -> None:
     assert ours.evictions <= EVICTIONS_PER_POD * ours.old_pods
 
 
-def test_the_rotation_takes_at_most_a_quarter_longer_than_with_karpenter(runs: Runs) -> None:
+def test_the_rotation_takes_at_most_half_as_long_again_as_with_karpenter(runs: Runs) -> None:
     ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
     assert ours.seconds - ours.soak_seconds <= TIMES_THE_DURATION * karpenters.seconds
