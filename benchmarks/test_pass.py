@@ -214,7 +214,9 @@ def test_so_does_a_pass_with_a_suggested_policy_and_the_history(name: str, *, br
     """Prints the medians; fails above the bounds."""
     made = suggested_scene(*SUGGESTED[name])
     api, retention = HistoryInMemory(), Retention(timedelta(days=400), CLAIMS)
-    made = replace(made, history=HistoryWriter(lambda _: (made.live, api), lambda: NOW, retention))
+    made = replace(
+        made, history=HistoryWriter(lambda _: (made.live.api, api), lambda: NOW, retention)
+    )
     assert sorted(json.loads(made.pass_over(made.request))) == ["attachments", "resyncAfterSeconds"]
     require_bounds(name, made, brief=brief)
     assert api.written == [CLAIMS]

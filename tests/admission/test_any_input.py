@@ -12,8 +12,8 @@ from structlog.testing import capture_logs
 
 from hooks.admission.eviction import EvictionReview
 from tests.admission.webhook import NOW, SETTINGS, Asked, application
+from tests.support.live import Live
 from tests.support.singleton import cluster, deployment, evicted, put, replica_set, review
-from tests.support.singletonlive import SingletonLive
 from tests.support.sizes import sized
 
 JSON = st.recursive(
@@ -102,7 +102,7 @@ def test_whatever_stands_in_an_object_the_review_is_answered(
     kind = ("pods", "replicasets", "deployments")[which]
     (key,) = named[kind]
     named[kind][key] = put(things[which], field, value)
-    live = SingletonLive(named)
+    live = Live(named)
     hook = EvictionReview(SETTINGS, live.within, lambda: NOW)
     with capture_logs() as lines:
         answer = json.loads(hook(json.dumps(review()).encode(), deadline=0.0))

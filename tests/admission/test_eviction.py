@@ -14,11 +14,10 @@ from hooks import names
 from hooks.drain.reasons import Reason
 from hooks.drain.verdict import TABLE
 from tests.support.fixtures import EVICTION, Fixture, every, load
-from tests.support.live import POD, Json
+from tests.support.live import DEPLOYMENT, POD, REPLICASET, Json
 from tests.support.mergepatch import merged
 from tests.support.plausible import implausible
 from tests.support.singleton import OLD, OLD_POD
-from tests.support.singletonlive import DEPLOYMENT, REPLICASET
 from tests.support.singletonplausible import CHECKS
 
 SINGLE, SET, ITS_POD = "default/single", f"default/single-{OLD}", f"default/{OLD_POD}"

@@ -13,8 +13,9 @@ from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import Refused, Unavailable
 from hooks.settings import read_settings
 from tests.protocol.recorded import body
+from tests.support.live import DEPLOYMENT as DEPLOYMENTS
 from tests.support.live import POD as PODS
-from tests.support.live import Json
+from tests.support.live import REPLICASET, Json, Live
 from tests.support.singleton import (
     OLD,
     cluster,
@@ -25,8 +26,6 @@ from tests.support.singleton import (
     review,
     rolling,
 )
-from tests.support.singletonlive import DEPLOYMENT as DEPLOYMENTS
-from tests.support.singletonlive import REPLICASET, SingletonLive
 
 START = datetime(2026, 11, 29, 20, tzinfo=UTC)
 SECOND = timedelta(seconds=1)
@@ -36,7 +35,7 @@ class Asked:
     """One process of the webhook, and a clock."""
 
     def __init__(self, timeout: str = "10m") -> None:
-        self.live = SingletonLive(cluster(evicted(), replica_set(), deployment()))
+        self.live = Live(cluster(evicted(), replica_set(), deployment()))
         self.now = START
         environment = {
             "NODEROTATION_TOKEN_FILE": "token",
@@ -67,7 +66,7 @@ class Asked:
         self.live.objects[DEPLOYMENTS]["default/single"] = made
 
     def trackings(self) -> int:
-        return sum("ops" in write for write in self.live.writes)
+        return sum("ops" in write for write in self.live.calls)
 
 
 @pytest.mark.parametrize(
@@ -215,7 +214,7 @@ def test_an_event_that_failed_is_told_by_the_next_eviction_and_then_no_more() ->
         assert asked.ask()["allowed"] is True
     (event,) = asked.live.events.values()
     assert event["reason"] == names.DRAIN_IMPOSSIBLE
-    assert len([write for write in asked.live.writes if "event" in write]) == 2
+    assert len([write for write in asked.live.calls if "event" in write]) == 2
 
 
 def test_a_pod_that_comes_after_it_is_another_one() -> None:

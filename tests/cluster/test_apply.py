@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
-from typing import ClassVar
 
 import pytest
-from typing_extensions import override
 
 from hooks import names
 from hooks.cluster.apply import Applier
@@ -28,7 +26,7 @@ from hooks.rotation.model.writes import (
     UnprotectNode,
     Write,
 )
-from tests.support.live import CLAIM, NODE, POD, Json, Live
+from tests.support.live import CLAIM, NODE, POD, Live
 from tests.support.observations import surge_deletion
 from tests.support.scene import STARTED, draining, running, without_pods
 from tests.support.shortly import short
@@ -49,8 +47,8 @@ ANNOUNCE = EmitEvent("event-1", "RotationFailed", "failure", warning=True, kind=
 
 
 def _applied(live: Live, *writes: Write) -> tuple[Reason | None, list[str], set[str]]:
-    recorder = EventRecorder(live, EventCache())
-    stopped = Applier(live, ApiReader(live, names.NAMESPACE), recorder).apply(writes)
+    recorder = EventRecorder(live.api, EventCache())
+    stopped = Applier(live.api, ApiReader(live.api, names.NAMESPACE), recorder).apply(writes)
     return stopped, [short(write) for write in live.writes], recorder.counted
 
 
@@ -114,28 +112,12 @@ def test_each_try_reads_anew() -> None:
     assert tries == 1
 
 
-class Watched(Live):
-    """Keeps what patches and deletes rest on."""
-
-    rests_on: ClassVar[list[object]] = []
-
-    @override
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        self.rests_on.append(ops[0])
-        return super().patch_node(name, ops)
-
-    @override
-    def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        self.rests_on.append((name, uid, resource_version))
-        super().delete_nodeclaim(name, uid=uid, resource_version=resource_version)
-
-
 def test_a_patch_rests_on_the_version_that_was_read() -> None:
-    live = Watched(running().live())
-    live.rests_on.clear()
+    live = Live(running().live())
     version = live.objects[NODE]["node-old"]["metadata"]["resourceVersion"]
     _applied(live, UnprotectNode("node-old", "old"))
-    assert live.rests_on == [{"op": "test", "path": "/metadata/resourceVersion", "value": version}]
+    (patch,) = live.writes
+    assert patch["ops"][0] == {"op": "test", "path": "/metadata/resourceVersion", "value": version}
 
 
 @pytest.mark.parametrize("marked_for", ["another", None])
@@ -157,11 +139,13 @@ def test_a_node_that_is_gone_needs_nothing() -> None:
 
 
 def test_a_delete_rests_on_uid_and_version_of_the_read() -> None:
-    live = Watched(draining().live())
-    live.rests_on.clear()
+    live = Live(draining().live())
     version = live.objects[CLAIM]["old"]["metadata"]["resourceVersion"]
     assert _applied(live, DELETE) == (None, ["delete old"], set())
-    assert live.rests_on == [("old", uid_of("old"), version)]
+    deletes = [call for call in live.calls if "delete" in call]
+    assert deletes == [
+        {"delete": "nodeclaims/old", "uid": uid_of("old"), "resourceVersion": version}
+    ]
 
 
 @pytest.mark.parametrize(("error", "stopped"), [

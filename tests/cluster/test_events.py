@@ -13,7 +13,7 @@ from hooks.cluster import events as module
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
 from hooks.rotation.model.writes import EmitEvent
-from tests.support.live import Live
+from tests.support.live import Client, Json, Live
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 
@@ -47,7 +47,7 @@ def asked(live: Live) -> list[str]:
 def test_what_was_announced_costs_no_further_call() -> None:
     live, cache = Live({}), EventCache()
     calls = asked(live)
-    first, again = EventRecorder(live, cache), EventRecorder(live, cache)
+    first, again = EventRecorder(live.api, cache), EventRecorder(live.api, cache)
     first.record_best_effort([event("a"), event("b")])
     again.record_best_effort([event("a"), event("b")])
     again.record(event("a"))
@@ -57,11 +57,11 @@ def test_what_was_announced_costs_no_further_call() -> None:
 def test_a_replica_asks_once_and_counts_nothing() -> None:
     live = Live({})
     calls = asked(live)
-    EventRecorder(live, EventCache()).record_best_effort([event("a")])
+    EventRecorder(live.api, EventCache()).record_best_effort([event("a")])
     memory = EventCache()
-    other = EventRecorder(live, memory)
+    other = EventRecorder(live.api, memory)
     other.record_best_effort([event("a")])
-    EventRecorder(live, memory).record_best_effort([event("a")])
+    EventRecorder(live.api, memory).record_best_effort([event("a")])
     assert (calls, other.counted) == (["a", "a"], set())
 
 
@@ -71,7 +71,7 @@ def test_what_is_refused_is_asked_once_and_counts_once() -> None:
     calls = asked(live)
     counted = []
     for _ in range(4):
-        recorder = EventRecorder(live, cache)
+        recorder = EventRecorder(live.api, cache)
         recorder.record_best_effort([event("a"), event("b")])
         counted.append(recorder.counted)
     assert (calls, counted) == (["a", "b"], [{"a"}, {"b"}, set(), set()])
@@ -86,7 +86,7 @@ def test_while_events_are_not_available_a_pass_asks_once_and_none_is_lost(pause:
     for number in range(6):
         if number == 2:
             live.fault = lambda _verb, name: calls.append(name)
-        recorder = EventRecorder(live, cache)
+        recorder = EventRecorder(live.api, cache)
         recorder.record_best_effort([event("a"), event("b")])
         counted.append(recorder.counted)
     # A transition counts when its Event fails, and not once more when it comes.
@@ -101,10 +101,10 @@ def test_while_events_are_not_available_a_pass_asks_once_and_none_is_lost(pause:
 def test_what_there_was_no_time_for_is_due_again() -> None:
     live, cache = Live({}), EventCache()
     live.fault = raising(OutOfTime("over"), lambda name: name == "b")
-    early = EventRecorder(live, cache)
+    early = EventRecorder(live.api, cache)
     early.record_best_effort([event("a"), event("b"), event("c")])
     live.fault = lambda _verb, _name: None
-    late = EventRecorder(live, cache)
+    late = EventRecorder(live.api, cache)
     late.record_best_effort([event("a"), event("b"), event("c")])
     assert (early.counted, late.counted) == ({"a"}, {"b", "c"})
 
@@ -113,17 +113,17 @@ def test_a_write_of_its_own_is_told_when_the_time_is_over() -> None:
     live, cache = Live({}), EventCache()
     live.fault = raising(OutOfTime("over"))
     with pytest.raises(OutOfTime):
-        EventRecorder(live, cache).record(event("a"))
+        EventRecorder(live.api, cache).record(event("a"))
     assert "a" not in cache
 
 
 def test_an_event_that_was_made_elsewhere_counts_by_the_same_rule() -> None:
     live, cache = Live({}), EventCache()
     body = event_body(event("a"))
-    first, again = EventRecorder(live, cache), EventRecorder(live, cache)
+    first, again = EventRecorder(live.api, cache), EventRecorder(live.api, cache)
     first.create(body)
     again.create(body)
-    other = EventRecorder(live, EventCache())
+    other = EventRecorder(live.api, EventCache())
     other.create(body)
     assert (first.counted, again.counted, other.counted) == ({"a"}, set(), set())
     live.fault = raising(OutOfTime("over"))
@@ -136,7 +136,7 @@ def test_a_crowd_is_spread_over_passes() -> None:
     crowd = [event(f"e-{number}") for number in range(45)]
     counts = []
     for _ in range(4):
-        recorder = EventRecorder(live, cache)
+        recorder = EventRecorder(live.api, cache)
         recorder.record_best_effort(crowd)
         counts.append(len(recorder.counted))
     assert (counts, len(live.events)) == ([20, 20, 5, 0], 45)
@@ -145,22 +145,27 @@ def test_a_crowd_is_spread_over_passes() -> None:
 def test_all_that_follows_a_pass_takes_a_second_at_most() -> None:
     spans: list[float] = []
 
-    class Hasty(Live):
+    class Hasty(Client):
         @override
         def briefly(self, seconds: float) -> Self:
             spans.append(seconds)
             return self
 
-    live, cache = Hasty({}), EventCache()
-    EventRecorder(live, cache).record_best_effort([event("a"), event("b")])
-    EventRecorder(live, cache).record_best_effort([event("a")])
+        @override
+        def create_event(self, namespace: str, body: Json) -> bool:
+            """Leave out the time limit that the client gives each single Event."""
+            return Live({}).api.create_event(namespace, body)
+
+    api, cache = Hasty(Live({}).api.connection), EventCache()
+    EventRecorder(api, cache).record_best_effort([event("a"), event("b")])
+    EventRecorder(api, cache).record_best_effort([event("a")])
     assert spans == [1.0]
 
 
 def test_two_passes_at_once_count_a_failure_once() -> None:
     """Both ask before either has an answer."""
     live, cache = Live({}), EventCache()
-    inner = EventRecorder(live, cache)
+    inner = EventRecorder(live.api, cache)
 
     def fault(_verb: str, _name: str) -> None:
         live.fault = raising(Unavailable("503"))
@@ -168,19 +173,19 @@ def test_two_passes_at_once_count_a_failure_once() -> None:
         raise Unavailable("503")
 
     live.fault = fault
-    outer = EventRecorder(live, cache)
+    outer = EventRecorder(live.api, cache)
     outer.record(event("a"))
     assert (outer.counted, inner.counted) == (set(), {"a"})
 
 
 def test_an_event_that_landed_although_its_answer_was_lost_counts_once() -> None:
     live, cache = Live({}), EventCache()
-    EventRecorder(live, EventCache()).record(event("a"))
+    EventRecorder(live.api, EventCache()).record(event("a"))
     live.fault = raising(Unavailable("no answer in time"))
-    first = EventRecorder(live, cache)
+    first = EventRecorder(live.api, cache)
     first.record(event("a"))
     live.fault = lambda _verb, _name: None
-    again = EventRecorder(live, cache)
+    again = EventRecorder(live.api, cache)
     again.record(event("a"))
     assert (first.counted, again.counted) == ({"a"}, set())
 

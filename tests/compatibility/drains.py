@@ -15,7 +15,7 @@ from hooks.settings import read_settings
 from hooks.sync.deployment import DeploymentSync
 from tests.compatibility.clusters import Cluster, Json
 from tests.compatibility.rotations import OVER
-from tests.support.singletonlive import DEPLOYMENT, SingletonLive
+from tests.support.live import DEPLOYMENT, Live
 
 PREFIX: Final = "graceful-drain.stonal.com/"
 TRACKED: Final = PREFIX + "restarted-at"
@@ -29,7 +29,7 @@ class Drain:
     """One stored cluster with a Deployment, under the hook of today."""
 
     def __init__(self, stored: Cluster) -> None:
-        self.live = SingletonLive(copy.deepcopy(stored.objects), stored.now)
+        self.live = Live(copy.deepcopy(stored.objects), stored.now)
         ((self.name, _),) = self.live.objects[DEPLOYMENT].items()
         self.now = datetime.fromisoformat(stored.now)
         settings = read_settings({"NODEROTATION_TOKEN_FILE": "token"})
@@ -55,8 +55,8 @@ class Drain:
         end = self.now + LONGEST
         while self.is_tracked and self.now <= end:
             self.turn()
-        told = [write["reason"] for write in self.live.writes if "reason" in write]
-        patched = [op["path"] for write in self.live.writes for op in write.get("ops", ())]
+        told = [write["reason"] for write in self.live.calls if "reason" in write]
+        patched = [op["path"] for write in self.live.calls for op in write.get("ops", ())]
         rolled = ["rolled out" for path in patched if path.startswith("/spec/template")]
         ending = ["still tracked"] if self.is_tracked else [OVER]
         return ", ".join([*told, *rolled, *ending])

@@ -55,7 +55,7 @@ class Recording(Continuation):
             connection = connect(find_access(kubeconfig(Path(folder), server.url, {})))
             api = HistoryApi(connection)
             writer = HistoryWriter(
-                lambda _: (self.cluster, api), self._clock, Retention(*RETENTION)
+                lambda _: (self.cluster.api, api), self._clock, Retention(*RETENTION)
             )
             self.hook.on_sync = writer.note_sync
             self._after_sync = lambda: writer.schedule(lambda work: work())

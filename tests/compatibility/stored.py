@@ -16,10 +16,9 @@ from tests.compatibility.marks import PREFIX
 from tests.compatibility.rotations import POLICIES
 from tests.support import scene, singleton
 from tests.support.journeys import IN_LANES, JOURNEYS
-from tests.support.live import POD
+from tests.support.live import DEPLOYMENT, POD, Live
 from tests.support.mishaps import Journey, Run
 from tests.support.singleton import deployment, evicted, replica_set
-from tests.support.singletonlive import DEPLOYMENT, SingletonLive
 from tests.support.world import World
 
 DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
@@ -58,10 +57,13 @@ def rotations() -> dict[str, Cluster]:
 
 def deployments() -> dict[str, Cluster]:
     """A Deployment from the eviction of its only Pod until nobody waits any more, after each sync."""
-    live = SingletonLive(singleton.cluster(evicted(), replica_set(), deployment()), singleton.NOW)
+    live = Live(singleton.cluster(evicted(), replica_set(), deployment()), singleton.NOW)
     settings = read_settings({"NODEROTATION_TOKEN_FILE": "token"})
     webhook = EvictionReview(settings, live.within, lambda: datetime.fromisoformat(live.now))
     webhook(json.dumps(singleton.review()).encode(), deadline=0.0)
+    # The new annotations have raised the generation, but they start no rollout.
+    (tracked,) = live.objects[DEPLOYMENT].values()
+    tracked["status"]["observedGeneration"] = tracked["metadata"]["generation"]
     drain = Drain(Cluster(live.now, {DEPLOYMENT: live.objects[DEPLOYMENT]}))
     found: dict[str, Cluster] = {}
     while drain.is_tracked:

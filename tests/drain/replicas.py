@@ -11,16 +11,15 @@ from hooks.admission.eviction import EvictionReview
 from hooks.drain.tracking import format_stamp
 from hooks.settings import Only, read_settings
 from tests.admission.webhook import NOW
-from tests.support.live import NODE, POD, Json
+from tests.support.live import DEPLOYMENT, NODE, POD, Json, Live
 from tests.support.singleton import cluster, deployment, evicted, replica_set, review
-from tests.support.singletonlive import DEPLOYMENT, SingletonLive
 
 
 class Replicas:
     """Pods named ``a``, ``b`` and so on, which are Ready on the given Nodes."""
 
     def __init__(self, *nodes: str, **settings: str) -> None:
-        self.live, self.now = SingletonLive(cluster(replica_set(), deployment())), NOW
+        self.live, self.now = Live(cluster(replica_set(), deployment())), NOW
         given = {"TLS_CERT_FILE": "crt", "TLS_KEY_FILE": "key", "PROTECT_LAST_REPLICA": "true"}
         environment = {f"NODEROTATION_{key}": value for key, value in (given | settings).items()}
         self.settings = read_settings(environment, Only.EVICTION)
@@ -39,7 +38,7 @@ class Replicas:
 
     @property
     def writes(self) -> list[Json]:
-        return [call for call in self.live.writes if "patch" in call or "event" in call]
+        return [call for call in self.live.calls if "patch" in call or "event" in call]
 
     def pod(self, name: str) -> Json:
         return self.live.objects[POD][f"default/{name}"]

@@ -13,9 +13,8 @@ from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError, Conflict, OutOfTime
 from hooks.protocol import core
 from tests.admission.webhook import SETTINGS
-from tests.support.live import NODE, POD, Json
+from tests.support.live import DEPLOYMENT, NODE, POD, REPLICASET, Json, Live
 from tests.support.singleton import OLD_POD, deployment, evicted, replica_set, review
-from tests.support.singletonlive import DEPLOYMENT, REPLICASET, SingletonLive
 
 NOW = "2026-11-29T20:01:00Z"
 """The Pod started 78 seconds before."""
@@ -29,8 +28,8 @@ ROTATED = {
 }
 
 
-def cluster(pod: Json, timeout: str = "10m", **node_metadata: object) -> SingletonLive:
-    return SingletonLive(
+def cluster(pod: Json, timeout: str = "10m", **node_metadata: object) -> Live:
+    return Live(
         {
             POD: {KEY: pod},
             REPLICASET: {"default/single-6d6cd94fd5": replica_set()},
@@ -40,8 +39,8 @@ def cluster(pod: Json, timeout: str = "10m", **node_metadata: object) -> Singlet
     )
 
 
-def pod_after_denial(live: SingletonLive) -> Json:
-    webhook = EvictionReview(SETTINGS, lambda _: live, lambda: datetime.fromisoformat(NOW))
+def pod_after_denial(live: Live) -> Json:
+    webhook = EvictionReview(SETTINGS, lambda _: live.api, lambda: datetime.fromisoformat(NOW))
     answer = json.loads(webhook(json.dumps(review()).encode(), deadline=math.inf))
     assert answer["response"]["status"]["code"] == 429
     return live.objects[POD][KEY]
@@ -90,4 +89,4 @@ def test_the_eviction_is_still_delayed_if_the_patch_fails(error: type[ClusterErr
     live = cluster(evicted())
     live.fault = fail
     assert pod_after_denial(live) == evicted()
-    assert {"patch": f"{POD}/{KEY}", "raises": error.__name__} in live.writes
+    assert {"patch": f"{POD}/{KEY}", "raises": error.__name__} in live.calls

@@ -74,7 +74,7 @@ def test_the_preview_asks_about_each_claim_of_the_template() -> None:
 def test_a_rotation_does_not_expect_a_rollout_to_get_such_a_pod_past_its_pdb() -> None:
     app = Replicas("n1")
     app.live.objects["decoratorcontrollers"][names.DRAIN_CONTROLLER] = {}
-    reader = ApiReader(app.live, names.NAMESPACE)
+    reader = ApiReader(app.live.api, names.NAMESPACE)
     assert reader.is_rolled("default", "single")
     app.mount(ONCE)
     app.deployment["spec"]["template"]["spec"]["volumes"] = app.pod("a")["spec"]["volumes"]

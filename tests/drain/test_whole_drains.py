@@ -13,7 +13,7 @@ from hooks.admission.eviction import EvictionReview
 from hooks.cluster.errors import ClusterError, Conflict
 from hooks.sync.deployment import DeploymentSync
 from tests.admission.webhook import NOW, SETTINGS
-from tests.support.live import NODE, Json
+from tests.support.live import DEPLOYMENT, NODE, Client, Json, Live
 from tests.support.singleton import (
     NEW_POD,
     OLD_UID,
@@ -26,7 +26,6 @@ from tests.support.singleton import (
     rolling,
     sync_request,
 )
-from tests.support.singletonlive import DEPLOYMENT, SingletonLive
 
 ROLLED = {"restarted-at": TRACKED, "rolled-for": TRACKED, "last-pod-uid": OLD_UID}
 CORDONED: Json = {"unschedulable": True}
@@ -38,7 +37,7 @@ class Drain:
     """Both servers, and a spot Node with the Pods on it."""
 
     def __init__(self, *things: Json, node: Json = CORDONED) -> None:
-        self.live, self.now = SingletonLive(cluster(replica_set(), *things)), NOW
+        self.live, self.now = Live(cluster(replica_set(), *things)), NOW
         meta = {"name": HOST, "uid": "node-1", "labels": {names.CAPACITY_TYPE_LABEL: "spot"}}
         self.live.objects[NODE][HOST] = {"metadata": meta, "spec": node}
         self.webhook = EvictionReview(SETTINGS, self.live.within, lambda: self.now)
@@ -138,22 +137,22 @@ def test_a_spot_node_is_like_any_other_until_it_is_interrupted() -> None:
     drain = Drain(deployment(), evicted(), node=tainted(names.DISRUPTED_TAINT))
     for uid in ("a-namesake", "node-1"):
         assert not drain.allows()
-        drain.live.events[uid] = {
-            "involvedObject": {"name": HOST, "uid": uid},
+        drain.live.objects["events"][f"default/{uid}"] = {
+            "metadata": {"name": uid, "namespace": "default"},
+            "involvedObject": {"kind": "Node", "name": HOST, "uid": uid},
             "reason": "SpotInterrupted",
         }
     assert drain.allows()
 
 
-@pytest.mark.parametrize("verb", ["get_node", "list_node_events"])
-def test_a_pod_is_protected_whose_node_can_not_be_read(
-    verb: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def fails(*_: str) -> None:
-        raise ClusterError("no answer")
+@pytest.mark.parametrize("verb", ["get nodes", "list events"])
+def test_a_pod_is_protected_whose_node_can_not_be_read(verb: str) -> None:
+    def fails(called: str, _name: str) -> None:
+        if called == verb:
+            raise ClusterError("no answer")
 
     drain = Drain(deployment(), evicted())
-    monkeypatch.setattr(drain.live, verb, fails)
+    drain.live.fault = fails
     assert not drain.allows()
 
 
@@ -188,7 +187,7 @@ def test_a_second_patch_that_is_lost_to_another_review_lets_no_pod_go(
         drain.deployment.update(winners.pop(0))
         raise Conflict("another resourceVersion")
 
-    monkeypatch.setattr(drain.live, "patch_deployment", loses)
+    monkeypatch.setattr(Client, "patch_deployment", loses)
     assert (drain.allows(), winners) == (False, [])
 
 

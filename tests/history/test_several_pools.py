@@ -6,8 +6,6 @@ from collections.abc import Iterable
 from dataclasses import replace
 from datetime import timedelta
 
-import urllib3
-
 from hooks.cluster.history import HistoryApi
 from hooks.cluster.verbs import ApiClient
 from hooks.history import model
@@ -20,7 +18,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.sync.history import HistoryWriter
 from tests.history.stage import FORBIDDEN, HistoryStage
 from tests.history.test_ledger import CLAIM, at, seen
-from tests.soak.lanes.direct import _Connection
+from tests.support.in_process import connect_to
 
 DAY = 86400
 
@@ -30,7 +28,7 @@ class Server:
 
     def __init__(self, stage: HistoryStage, second: int = 0, max_records: int = 5000) -> None:
         stage.chance, self.second = 0, second
-        connection = _Connection("", urllib3.PoolManager(), lambda: None, respond=stage.call_api)
+        connection = connect_to(stage.call_api)
         clients = ApiClient(connection), HistoryApi(connection)
         retention = Retention(timedelta(days=3650), max_records)
         self._writer = HistoryWriter(lambda _: clients, lambda: at(self.second), retention)

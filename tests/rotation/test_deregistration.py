@@ -10,7 +10,7 @@ import pytest
 from hooks import names
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from tests.support.happenings import abort, announced, flap, freeze, preempt, thaw, wait
-from tests.support.live import CLAIM, NODE, Json
+from tests.support.live import CLAIM, NODE, Client, Json
 from tests.support.load_balancers import EXCLUDED, exclusion, expose, is_waiting, set_label, world
 from tests.support.mishaps import Run
 from tests.support.pulls import begin, is_deleted, notes, until
@@ -55,16 +55,16 @@ def fail(verb: str, error: ClusterError) -> Change:
     return change
 
 
-def refuse_patches(run: Run, monkeypatch: pytest.MonkeyPatch, path: str) -> None:
+def refuse_patches(monkeypatch: pytest.MonkeyPatch, path: str) -> None:
     """Refuse every patch of a Node that touches ``path``, as an admission policy does."""
-    patch = run.cluster.patch_node
+    patch = Client.patch_node
 
-    def admit(name: str, ops: Sequence[Json]) -> Json:
+    def admit(api: Client, name: str, ops: Sequence[Json]) -> Json:
         if any(path in op["path"] for op in ops):
             raise Refused(403, "that label is reserved")
-        return patch(name, ops)
+        return patch(api, name, ops)
 
-    monkeypatch.setattr(run.cluster, "patch_node", admit)
+    monkeypatch.setattr(Client, "patch_node", admit)
 
 
 def test_without_a_delay_no_service_is_read_and_no_label_is_set() -> None:
@@ -223,7 +223,7 @@ def test_a_sync_that_runs_out_of_time_does_not_skip_the_wait() -> None:
 
 def test_a_refused_label_rolls_the_rotation_back(monkeypatch: pytest.MonkeyPatch) -> None:
     run = started()
-    refuse_patches(run, monkeypatch, "load-balancers")
+    refuse_patches(monkeypatch, "load-balancers")
     until(run, announced("RotationFailed"))
     assert "that label is reserved" in notes(run.cluster, "WriteRefused")[0]
     assert not is_deleted(run.cluster)
@@ -234,7 +234,7 @@ def test_the_node_returns_although_another_label_cannot_be_removed(
 ) -> None:
     run = started()
     until(run, is_waiting)
-    refuse_patches(run, monkeypatch, "labels/noderotation.io")
+    refuse_patches(monkeypatch, "labels/noderotation.io")
     abort(run)
     until(run, announced("RotationFailed"))
     assert exclusion(run.cluster) is None

@@ -101,7 +101,7 @@ def _live(request: Json) -> Live:
 def _decide(line: int) -> Decision:
     request = _request(line)
     obs = observe_request(parse_sync(json.dumps(request).encode()), _clock(line), settings_from({}))
-    return decide(obs, ApiReader(_live(request), names.NAMESPACE))
+    return decide(obs, ApiReader(_live(request).api, names.NAMESPACE))
 
 
 def _listed(decision: Decision) -> str:

@@ -27,7 +27,6 @@ from hooks.telemetry.metrics import Metrics
 from tests.support.faults import faults
 from tests.support.fixtures import NODEPOOL, Fixture
 from tests.support.live import Json, Live
-from tests.support.singletonlive import SingletonLive
 
 
 class Hook(Protocol):
@@ -80,8 +79,7 @@ def settings_from(variables: Mapping[str, str]) -> Settings:
 
 def live_of(fixture: Fixture) -> Live:
     """The API server of a fixture, with its troubles."""
-    kind = Live if fixture.hook == NODEPOOL else SingletonLive
-    live = kind(fixture.live, fixture.now)
+    live = Live(fixture.live, fixture.now)
     live.events |= {name: {} for name in fixture.events}
     live.fault = faults(live, fixture.troubles)
     return live
@@ -117,7 +115,9 @@ def call(fixture: Fixture) -> Called:
         told["answer"] = json.loads(answer)
         if isinstance(hook, Watched):
             told["decision"] = hook.decision()
-    writes = [_with_replace_as_add(write) for write in live.writes]
+    # The fixtures of the graceful drain also list the reads.
+    logged = live.writes if fixture.hook == NODEPOOL else live.calls
+    writes = [_with_replace_as_add(write) for write in logged]
     told |= {"writes": writes, "log": _plain(lines), "metrics": shown(hook)}
     return Called(answer, told, live.reads)
 

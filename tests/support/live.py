@@ -1,195 +1,176 @@
-"""A cluster in memory behind the verbs of one pass: what live reads answer, and what was written.
+"""Runs the product's API clients against the embedded API server, logs their calls, and injects faults.
 
-It keeps the API server's word where the software relies on it: resourceVersions move with every
-change, a JSON Patch whose test fails is a Conflict, a delete with stale preconditions too, and an
-object with finalizers stays, marked, until somebody takes them off.
+This module knows no kind and no method of a client, so a new read or write needs no change here.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any, Self
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cached_property, partial
+from typing import Any, Final
+from urllib.parse import unquote
 
-import jsonpatch
+from typing_extensions import override
 
-from hooks.cluster.errors import ClusterError, Conflict, NotFound
-from hooks.cluster.resources import Resource
-from simulator.cluster.store.eventconversion import NEW_EVENTS
+from hooks.cluster.connection import NO_QUERY, Connection
+from hooks.cluster.drain import DrainApiClient
+from hooks.cluster.errors import AlreadyExists, ClusterError
+from hooks.cluster.verbs import ApiClient
+from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.httpapi.targets import Paths, Target
+from simulator.cluster.store.eventconversion import served_versions
 from simulator.cluster.store.identity import copied
-from simulator.cluster.store.kinds import PODS
-from simulator.cluster.store.queryselectors import matcher_from
+from simulator.cluster.store.kinds import SERVED
+from tests.support.editable_store import EditableStore, Objects, key_of
+from tests.support.in_process import UNUSED_POOL, connect_to, response_of
 
 Json = dict[str, Any]
 
 EVENING = "2026-11-29T20:00:00Z"
 CLAIM, POOL, NODE, POD = "nodeclaims", "nodepools", "nodes", "pods"
-BUDGET = "poddisruptionbudgets"
-ONLY_READ = (
-    BUDGET,
-    "csinodes",
-    "daemonsets",
-    "decoratorcontrollers",
-    "deployments",
-    "endpointslices",
-    "events",
-    "jobs",
-    "replicasets",
-    "services",
-    "statefulsets",
-    "persistentvolumeclaims",
-    "persistentvolumes",
-)
+BUDGET, DEPLOYMENT, REPLICASET = "poddisruptionbudgets", "deployments", "replicasets"
+FIRST_REVISION: Final = 1_000_000
+"""This is later than the resourceVersion of any recorded object."""
+_PATHS: Final = Paths(served_versions(SERVED))
+_ON_ONE_NODE: Final = re.compile(r"spec\.nodeName=([^,]+)")
+
+
+class Client(ApiClient, DrainApiClient):
+    """The product's calls of a rotation and of the graceful drain together."""
 
 
 class Live:
-    """Objects by kind and name, a log of the writes, and faults to inject.
+    """A cluster whose ``objects`` a test may edit, with logs of the calls of its client ``api``.
 
-    ``fault`` is called before each call with (verb, name); it may raise, or return "after" to let
-    the call land and lose its answer.
+    ``fault`` is called before each call, with words such as "patch nodes" and the object's name. It may
+    raise, or return "after" to let a write land and lose its answer.
     """
 
-    def __init__(self, objects: dict[str, dict[str, Json]], now: str = EVENING) -> None:
-        self.objects: dict[str, dict[str, Json]] = {
-            kind: copied(objects.get(kind, {})) for kind in (CLAIM, POOL, NODE, POD, *ONLY_READ)
+    def __init__(
+        self, objects: Objects, now: str = EVENING, revision: int = FIRST_REVISION
+    ) -> None:
+        self.objects: Objects = {
+            kind.plural: copied(objects.get(kind.plural, {})) for kind in SERVED
         }
         self.now = now
+        self.store = EditableStore(self._clock, self.objects, revision=revision)
         self.events: dict[str, Json] = {}
-        self.writes: list[Json] = []
+        """The Events that the client has created, by name. They are not among the ``objects``."""
         self.reads: list[str] = []
+        self.writes: list[Json] = []
+        """The writes that have landed."""
+        self.calls: list[Json] = []
+        """All reads and writes in their order, including the writes that have failed."""
         self.fault: Callable[[str, str], str | None] = lambda _verb, _name: None
-        self._version = 1_000_000
 
-    def within(self, _deadline: float) -> Self:
-        return self
+    def _clock(self) -> datetime:
+        return datetime.fromisoformat(self.now)
 
-    def briefly(self, _seconds: float) -> Self:
-        return self
+    @cached_property
+    def api(self) -> Client:
+        """The client whose calls are logged."""
+        server = connect_to(partial(response_of, ApiServer(self.store)))
+        return Client(_Logged("", UNUSED_POOL, lambda: None, live=self, server=server))
 
-    # --- reads ---
-
-    def _get(self, kind: str, name: str) -> Json | None:
-        self.reads.append(f"get {kind} {name}")
-        self.fault(f"get {kind}", name)
-        found = self.objects[kind].get(name)
-        return copied(found) if found is not None else None
-
-    def get_nodepool(self, name: str) -> Json | None:
-        return self._get(POOL, name)
-
-    def get_nodeclaim(self, name: str) -> Json | None:
-        return self._get(CLAIM, name)
-
-    def get_node(self, name: str) -> Json | None:
-        return self._get(NODE, name)
-
-    def get_pod(self, namespace: str, name: str) -> Json | None:
-        return self._get(POD, f"{namespace}/{name}")
-
-    def list_pods_on(self, node: str) -> list[Json]:
-        self.reads.append(f"list pods {node}")
-        self.fault("list pods", node)
-        return [
-            copied(pod) for pod in self.objects[POD].values() if pod["spec"].get("nodeName") == node
-        ]
-
-    def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        return self._get(kind.plural, f"{namespace}/{name}" if namespace else name)
-
-    def list_all(
-        self,
-        kind: Resource,
-        fields: str = "",
-        most: int | None = None,
-        *,
-        namespace: str | None = None,
-        labels: str = "",
-    ) -> list[Json]:
-        self.reads.append(f"list {kind.plural}")
-        self.fault(f"list {kind.plural}", "")
-        selected = matcher_from(NEW_EVENTS if kind.plural == "events" else PODS, labels, fields)
-        return [
-            copied(one)
-            for one in self.objects[kind.plural].values()
-            if namespace in {None, one["metadata"].get("namespace")} and selected.matches(one)
-        ][:most]
-
-    # --- writes ---
+    def within(self, _deadline: float) -> Client:
+        """Return the client, for a hook that asks for one with a deadline."""
+        return self.api
 
     def touch(self, thing: Json) -> None:
         """Move an object's resourceVersion, as every change does."""
-        self._version += 1
-        thing["metadata"]["resourceVersion"] = str(self._version)
+        self.store.touch(thing)
 
-    def _patch(self, kind: str, name: str, ops: Sequence[Json]) -> Json:
-        after = self.fault(f"patch {kind}", name)
-        current = self.objects[kind].get(name)
-        if current is None:
-            raise NotFound(f"{kind} {name}")
+    @contextmanager
+    def writing(self, verb: str, name: str, logged: Json) -> Iterator[None]:
+        """Enclose one write of the client, such as "patch nodes". ``logged`` describes the write."""
         try:
-            changed: Json = jsonpatch.apply_patch(current, list(ops))
-        except jsonpatch.JsonPatchException as error:
-            raise Conflict(str(error), copied(current)) from error
-        self.objects[kind][name] = changed
-        self.touch(changed)
-        self.writes.append({"patch": f"{kind}/{name}", "ops": list(ops)})
-        if after == "after":
-            raise ClusterError("the answer was lost")
-        return copied(changed)
-
-    def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        return self._patch(CLAIM, name, ops)
-
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        return self._patch(NODE, name, ops)
-
-    def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        after = self.fault("delete nodeclaims", name)
-        current = self.objects[CLAIM].get(name)
-        if current is None:
-            raise NotFound(name)
-        meta = current["metadata"]
-        if (meta["uid"], meta["resourceVersion"]) != (uid, resource_version):
-            raise Conflict("the preconditions don't hold")
-        held = {"uid": uid, "resourceVersion": resource_version}
-        self.writes.append({"delete": f"nodeclaims/{name}", **held})
-        if meta.get("finalizers"):
-            meta.setdefault("deletionTimestamp", self.now)
-            self.touch(current)
-        else:
-            del self.objects[CLAIM][name]
-        if after == "after":
+            loses_answer = self.fault(verb, name) == "after"
+            yield
+        except ClusterError as error:
+            self.calls.append(_failure(logged, error))
+            raise
+        self.writes.append(logged)
+        self.calls.append(logged)
+        if loses_answer:
             raise ClusterError("the answer was lost")
 
-    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
-        after = self.fault("delete pods", name)
-        current = self.objects[POD].get(f"{namespace}/{name}")
-        if current is None:
-            raise NotFound(name)
-        if current["metadata"]["uid"] != uid:
-            raise Conflict("the precondition doesn't hold")
-        self.writes.append({"delete": f"pods/{name}", "uid": uid})
-        self.remove_pod(f"{namespace}/{name}")
-        if after == "after":
-            raise ClusterError("the answer was lost")
 
-    def remove_pod(self, name: str) -> None:
-        """Delete a Pod: a bound one terminates until its kubelet says so, another is gone."""
-        pod = self.objects[POD][name]
-        if "nodeName" in pod["spec"]:
-            pod["metadata"].setdefault("deletionTimestamp", self.now)
-            self.touch(pod)
-        else:
-            del self.objects[POD][name]
+def _failure(logged: Json, error: ClusterError) -> Json:
+    if "event" in logged and isinstance(error, AlreadyExists):
+        return {"event": logged["name"], "there": True}
+    verb, target = next(iter(logged.items()))
+    return {verb: logged.get("name", target), "raises": type(error).__name__}
 
-    def create_event(self, namespace: str, body: Json) -> bool:
-        name = body["metadata"]["name"]
-        after = self.fault("create events", name)
-        if name in self.events:
-            return False
-        self.events[name] = copied(body)
-        told = {key: body[key] for key in ("reason", "type", "note")} | {"name": name}
-        kind, regarding = body["regarding"]["kind"], body["regarding"]["name"]
-        self.writes.append({"event": f"{namespace}/{kind}", "regarding": regarding, **told})
-        if after == "after":
-            raise ClusterError("the answer was lost")
-        return True
+
+def _target(path: str) -> Target:
+    target = _PATHS.target(unquote(path))
+    assert target is not None, f"The embedded API server does not serve {path}."
+    return target
+
+
+@dataclass(frozen=True, slots=True)
+class _Logged(Connection):
+    """Passes each call on to ``server``, after the cluster has logged it and may have injected a fault."""
+
+    live: Live = field(kw_only=True)
+    server: Connection = field(kw_only=True)
+
+    @override
+    def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
+        target = _target(path)
+        kind, key = target.shown, key_of(target.namespace, target.name)
+        self.live.reads.append(f"get {kind} {key}")
+        self.live.calls.append({"get": f"{kind}/{key}"})
+        self.live.fault(f"get {kind}", key)
+        return self.server.get(path, query)
+
+    @override
+    def items(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Iterator[Json]:
+        target = _target(path)
+        on_one_node = _ON_ONE_NODE.fullmatch(query.get("fieldSelector", ""))
+        node = on_one_node[1] if on_one_node else ""
+        self.live.reads.append(f"list {target.shown} {node}".strip())
+        self.live.calls.append({"list": f"{target.shown}/{target.place}"})
+        self.live.fault(f"list {target.shown}", node)
+        return self.server.items(path, query)
+
+    @override
+    def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
+        target = _target(path)
+        kind, key = target.shown, key_of(target.namespace, target.name)
+        with self.live.writing(f"patch {kind}", key, {"patch": f"{kind}/{key}", "ops": list(ops)}):
+            return self.server.patch(path, ops, ask=ask)
+
+    @override
+    def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
+        target = _target(path)
+        logged = {"delete": f"{target.shown}/{target.name}", "uid": uid}
+        if resource_version is not None:
+            logged["resourceVersion"] = resource_version
+        with self.live.writing(f"delete {target.shown}", target.name, logged):
+            self.server.delete(path, uid=uid, resource_version=resource_version)
+
+    @override
+    def create(self, path: str, body: Json) -> Json:
+        target, name = _target(path), body["metadata"]["name"]
+        if target.shown == "events":
+            return self._create_event(path, target.place, body)
+        logged = {"create": f"{target.shown}/{key_of(target.namespace, name)}"}
+        with self.live.writing(f"create {target.shown}", name, logged):
+            return self.server.create(path, body)
+
+    def _create_event(self, path: str, namespace: str, body: Json) -> Json:
+        name, regarding = body["metadata"]["name"], body["regarding"]
+        logged = {"event": f"{namespace}/{regarding['kind']}", "regarding": regarding["name"]}
+        logged |= {key: body[key] for key in ("reason", "type", "note")} | {"name": name}
+        with self.live.writing("create events", name, logged):
+            if name in self.live.events:
+                raise AlreadyExists(f'events "{name}" already exists')
+            # The server only validates the Event, because a new object would look like progress to tests.
+            created = self.server.create(f"{path}?dryRun=All", body)
+            self.live.events[name] = copied(body)
+            return created

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import json
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from types import MappingProxyType
 from typing import Any
 
@@ -17,7 +18,8 @@ from typing_extensions import override
 
 from hooks import names
 from simulator.cluster.store.identity import copied
-from tests.support.live import CLAIM, NODE, POD, POOL, Json, Live
+from tests.support.editable_store import Objects
+from tests.support.live import CLAIM, FIRST_REVISION, NODE, POD, POOL, Json, Live
 from tests.support.world import template
 
 POLICY = "policies"
@@ -30,8 +32,10 @@ PREFIX = f"{names.NAMESPACE}/"
 class Cluster(Live):
     """A cluster with policies, each of whose groups remembers how it was some changes ago."""
 
-    def __init__(self, objects: dict[str, dict[str, Json]], policies: dict[str, Json]) -> None:
-        super().__init__(objects)
+    def __init__(
+        self, objects: Objects, policies: dict[str, Json], revision: int = FIRST_REVISION
+    ) -> None:
+        super().__init__(objects, revision=revision)
         self.policies = policies
         self.watch: Callable[[str, Json], None] = lambda _event, _thing: None
         """Told of each delete of a claim before it lands, and of each placeholder created."""
@@ -99,11 +103,23 @@ class Cluster(Live):
         )
 
     @override
-    def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        current = self.objects[CLAIM].get(name)
-        if current is not None and current["metadata"]["resourceVersion"] == resource_version:
-            self.watch("delete", current)
-        super().delete_nodeclaim(name, uid=uid, resource_version=resource_version)
+    @contextmanager
+    def writing(self, verb: str, name: str, logged: Json) -> Iterator[None]:
+        with super().writing(verb, name, logged):
+            claim = self.objects[CLAIM].get(name) if verb == "delete nodeclaims" else None
+            if claim and claim["metadata"]["resourceVersion"] == logged["resourceVersion"]:
+                self.watch("delete", claim)
+            yield
+
+    def remove_pod(self, name: str) -> None:
+        """Delete a Pod: a bound one terminates until its kubelet says so, another is gone."""
+        pod = self.objects[POD][name]
+        if "nodeName" in pod["spec"]:
+            pod["metadata"].setdefault("deletionTimestamp", self.now)
+            pod["metadata"].setdefault("deletionGracePeriodSeconds", 1)
+            self.touch(pod)
+        else:
+            del self.objects[POD][name]
 
     def apply(self, request: Json, body: bytes) -> None:
         """Do with an answer what Metacontroller does."""

@@ -10,8 +10,7 @@ import copy
 from typing import Any
 
 from hooks import names
-from tests.support.live import POD
-from tests.support.singletonlive import DEPLOYMENT, REPLICASET
+from tests.support.live import DEPLOYMENT, POD, REPLICASET
 from tests.support.world import template
 
 Json = dict[str, Any]

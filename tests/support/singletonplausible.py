@@ -7,8 +7,7 @@ from types import MappingProxyType
 from typing import Final
 
 from hooks import names
-from tests.support.live import POD, Json
-from tests.support.singletonlive import DEPLOYMENT, REPLICASET
+from tests.support.live import DEPLOYMENT, POD, REPLICASET, Json
 
 World = Mapping[str, Mapping[str, Json]]
 """Live objects by kind and namespace/name."""

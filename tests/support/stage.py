@@ -7,13 +7,16 @@ application of an answer. What happens there is for :mod:`tests.support.mishaps`
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 from typing_extensions import override
 
+from hooks.cluster.errors import AlreadyExists
 from simulator.cluster.store.identity import copied
-from tests.support.live import POD, Json
+from tests.support.editable_store import Objects
+from tests.support.live import FIRST_REVISION, POD, Json
 from tests.support.metamodel import Cluster
 
 T = TypeVar("T")
@@ -31,8 +34,10 @@ class Stage(Cluster):
 
     at: Callable[[str, str, str], None]
 
-    def __init__(self, objects: dict[str, dict[str, Json]], policies: dict[str, Json]) -> None:
-        super().__init__(objects, policies)
+    def __init__(
+        self, objects: Objects, policies: dict[str, Json], revision: int = FIRST_REVISION
+    ) -> None:
+        super().__init__(objects, policies, revision)
         self.at = quiet
         self.denies = False
         """Whether a quota keeps every new Pod out."""
@@ -40,21 +45,11 @@ class Stage(Cluster):
 
     def fork(self) -> Stage:
         """Give the same cluster once more; its past, the log of writes and ``at`` stay behind."""
-        other = Stage(self.objects, copied(self.policies))
+        other = Stage(self.objects, copied(self.policies), self.store.revision)
         other.now = self.now
         other.events = dict(self.events)
-        other.versions = self.versions
         other.denies = self.denies
         return other
-
-    @property
-    def versions(self) -> int:
-        """The last resourceVersion that was given."""
-        return self._version
-
-    @versions.setter
-    def versions(self, last: int) -> None:
-        self._version = last
 
     def _through(self, kind: str, name: str, write: Callable[[], T]) -> T:
         self.at(BEFORE, kind, name)
@@ -63,32 +58,17 @@ class Stage(Cluster):
         return done
 
     @override
-    def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
-        write = super().patch_nodeclaim
-        return self._through(CLIENT[0], name, lambda: write(name, ops))
-
-    @override
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        write = super().patch_node
-        return self._through(CLIENT[1], name, lambda: write(name, ops))
-
-    @override
-    def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
-        write = super().delete_nodeclaim
-        self._through(
-            CLIENT[2], name, lambda: write(name, uid=uid, resource_version=resource_version)
-        )
-
-    @override
-    def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
-        write = super().delete_pod
-        self._through(CLIENT[4], name, lambda: write(namespace, name, uid=uid))
-
-    @override
-    def create_event(self, namespace: str, body: Json) -> bool:
-        write = super().create_event
-        name = body["metadata"]["name"]
-        return self._through(CLIENT[3], name, lambda: write(namespace, body))
+    @contextmanager
+    def writing(self, verb: str, name: str, logged: Json) -> Iterator[None]:
+        self.at(BEFORE, verb, name)
+        try:
+            with super().writing(verb, name, logged):
+                yield
+        except AlreadyExists:
+            # The client takes an Event that is there already for a success, so the write has an end.
+            self.at(AFTER, verb, name)
+            raise
+        self.at(AFTER, verb, name)
 
     @override
     def apply(self, request: Json, body: bytes) -> None:

@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from hooks import names
+from simulator.cluster.store.kinds import SERVED
 from tests.support.faults import Trouble
-from tests.support.live import ONLY_READ
 from tests.support.mergepatch import IS, merged
 
 Json = dict[str, Any]
 Objects = dict[str, dict[str, Json]]
 """Objects by kind and name, as live reads find them."""
 
-KINDS = ("deployments", "nodeclaims", "nodepools", "nodes", "pods", "replicasets", *ONLY_READ)
+KINDS = tuple(kind.plural for kind in SERVED)
 CHANGED = 1000
 """How much newer an object is that changed after the request was made."""
 

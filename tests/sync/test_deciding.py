@@ -32,7 +32,9 @@ class Server:
     def __init__(self, fixture: Fixture) -> None:
         self.fixture, self.live = fixture, live_of(fixture)
         self.now = datetime.fromisoformat(fixture.now)
-        self.hook = Watched(settings_from(fixture.settings), lambda _: self.live, lambda: self.now)
+        self.hook = Watched(
+            settings_from(fixture.settings), lambda _: self.live.api, lambda: self.now
+        )
 
     def sync(self, after: float = 0) -> Any:
         self.now += timedelta(seconds=after)
@@ -99,7 +101,7 @@ def _second_lane_after_a_canary() -> Run:
     world = safety.unproven(safety.two_lanes())
     world.policies = [scene_policy(parallelism=2, safety={"canarySoak": "30s"})]
     run = Run(Journey("two lanes", lambda: world))
-    while "old" in run.cluster.objects[CLAIM]:
+    while "old" in run.cluster.objects[CLAIM] or "new-1" not in run.cluster.objects[CLAIM]:
         run.round()
     # A successor that had been Ready for minutes would end the halt at once.
     second = run.cluster.objects[NODE]["node-new-1"]

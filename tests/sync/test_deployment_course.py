@@ -17,7 +17,7 @@ from hooks.settings import read_settings
 from hooks.sync.deployment import DeploymentSync
 from tests.protocol.recorded import body
 from tests.support.calls import shown
-from tests.support.live import POD, Json
+from tests.support.live import DEPLOYMENT, POD, REPLICASET, Json, Live
 from tests.support.singleton import (
     NEW,
     NEW_POD,
@@ -31,7 +31,6 @@ from tests.support.singleton import (
     review,
     sync_request,
 )
-from tests.support.singletonlive import DEPLOYMENT, REPLICASET, SingletonLive
 
 KEY = "default/single"
 SETTINGS = read_settings({"NODEROTATION_TOKEN_FILE": "token"})
@@ -42,7 +41,7 @@ class Course:
     """The cluster, a clock, and two replicas of either server."""
 
     def __init__(self) -> None:
-        self.live = SingletonLive(cluster(evicted(), replica_set(), deployment()))
+        self.live = Live(cluster(evicted(), replica_set(), deployment()))
         self.now = datetime.fromisoformat(NOW)
         self.webhooks = [EvictionReview(SETTINGS, self.live.within, self.clock) for _ in range(2)]
         self.syncs = [DeploymentSync(SETTINGS, self.live.within, self.clock) for _ in range(2)]
@@ -57,6 +56,10 @@ class Course:
     def deployment(self) -> Json:
         return self.live.objects[DEPLOYMENT][KEY]
 
+    @property
+    def generation(self) -> int:
+        return int(self.deployment["metadata"]["generation"])
+
     def mark(self, key: str) -> str | None:
         found: str | None = self.deployment["metadata"]["annotations"].get(key)
         return found
@@ -66,7 +69,11 @@ class Course:
         self.live.touch(self.deployment)
 
     def is_allowed(self, pod: str = OLD_POD, replica: int = 0) -> bool:
+        was_observed = self.deployment["status"]["observedGeneration"] == self.generation
         answer = json.loads(self.webhooks[replica](body(review(pod)), deadline=0.0))
+        # A Deployment's annotations count for its generation, which its controller observes at once.
+        if was_observed and self.deployment["status"]["observedGeneration"] != self.generation:
+            self.change("status.observedGeneration", self.generation)
         allowed: bool = answer["response"]["allowed"]
         return allowed
 
@@ -101,10 +108,10 @@ class Course:
         self.report(replicas=1, readyReplicas=1, updatedReplicas=1)
 
     def report(self, **counts: int) -> None:
-        self.change("status", {"observedGeneration": 2, **counts})
+        self.change("status", {"observedGeneration": self.generation, **counts})
 
     def patches(self) -> list[Json]:
-        return [write for write in self.live.writes if "ops" in write]
+        return [write for write in self.live.calls if "ops" in write]
 
     def restarts(self) -> int:
         return sum(
@@ -112,7 +119,7 @@ class Course:
         )
 
     def reasons(self) -> list[str]:
-        return [write["reason"] for write in self.live.writes if "reason" in write]
+        return [write["reason"] for write in self.live.calls if "reason" in write]
 
 
 def test_from_the_first_eviction_to_the_last_and_everything_twice() -> None:
@@ -192,9 +199,9 @@ def test_what_kubectl_rollout_undo_brings_back_is_removed_and_nothing_else(
     told = course.reasons()
     course.now += after
     course.change("metadata.annotations", copied)
-    course.change("metadata.generation", 3)
+    course.change("metadata.generation", course.generation + 1)
     course.sync()
-    course.change("status.observedGeneration", 3)
+    course.change("status.observedGeneration", course.generation)
     course.sync()
     assert course.mark(names.DRAIN_RESTARTED_AT) is None
     assert (course.restarts(), course.reasons()) == (1, told)

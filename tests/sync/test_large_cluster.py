@@ -72,7 +72,7 @@ class Case:
         return hook.decided[0]
 
     def read_budgets(self) -> list[str]:
-        lane = ApiReader(self.live, names.NAMESPACE, shared=self.shared)
+        lane = ApiReader(self.live.api, names.NAMESPACE, shared=self.shared)
         return [budget.name for budget in lane.budgets(self.namespace)]
 
     def forbid_evictions(self) -> None:
@@ -158,9 +158,9 @@ def test_a_later_lane_reads_again_only_after_a_delete(name: str, deletes: bool) 
 
 def test_a_later_lane_sees_the_nodes_that_an_earlier_lane_has_patched() -> None:
     live = Live({"nodes": {"a": {"metadata": {"name": "a"}, "spec": {}}}})
-    lane = ApiReader(live, names.NAMESPACE, shared=SharedLists())
+    lane = ApiReader(live.api, names.NAMESPACE, shared=SharedLists())
     assert not lane.some_nodes(Selector(), 5)[0].unschedulable
-    live.patch_node("a", [{"op": "add", "path": "/spec/unschedulable", "value": True}])
+    live.api.patch_node("a", [{"op": "add", "path": "/spec/unschedulable", "value": True}])
     assert lane.some_nodes(Selector(), 5)[0].unschedulable
 
 

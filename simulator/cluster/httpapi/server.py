@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping
+from functools import cached_property
 from http import HTTPStatus
 from typing import TYPE_CHECKING, NamedTuple, Self
 
@@ -53,17 +54,23 @@ class ApiServer:
         subresources: Mapping[tuple[str, str], Subresource] | None = None,
     ) -> None:
         """Stand on a store; ``subresources`` answer for ``(plural, subresource)``."""
-        served = served_versions(store.served)
         self._subresources = {("pods", "binding"): bindings(store), **(subresources or {})}
         self._store = store
-        self._paths = Paths(served)
-        self._discovery = Discovery(served, self._subresources)
+        self._paths = Paths(served_versions(store.served))
         self._reader = Reader(store)
         self._writer = Writer(store)
         self._stopped = threading.Event()
-        self._http = HttpServer(self.respond)
         self.calls: list[Call] = []
         """Every call so far, in the order of the answers."""
+
+    @cached_property
+    def _http(self) -> HttpServer:
+        """The listener. A server that is only called through :meth:`respond` binds no port."""
+        return HttpServer(self.respond)
+
+    @cached_property
+    def _discovery(self) -> Discovery:
+        return Discovery(served_versions(self._store.served), self._subresources)
 
     @property
     def url(self) -> str:

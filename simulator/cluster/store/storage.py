@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeAlias
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.objects import Obj, name_of, namespace_of
+from simulator.cluster.store.apierrors import not_served
 
 Key: TypeAlias = tuple[str, str]
 
@@ -93,7 +94,9 @@ class Storage:
         """Store an object under the next revision, or take it away, and tell who waits."""
         revision = self.revision + 1
         written = obj | {"metadata": obj["metadata"] | {"resourceVersion": str(revision)}}
-        collection = self._storage[resource.api_version, resource.plural]
+        collection = self.of(resource)
+        if collection is None:
+            raise not_served()
         if event == "DELETED":
             collection.remove(obj)
         else:

@@ -58,7 +58,7 @@ def decided(
     body = json.dumps(world.request()).encode()
     examined = dict.fromkeys(opted_out, NodeCheckResult(OPTED_OUT))
     obs = replace(observe_request(parse_sync(body), now, settings_from({})), examined=examined)
-    return decide(obs, ApiReader(live or Live(world.live()), names.NAMESPACE))
+    return decide(obs, ApiReader((live or Live(world.live())).api, names.NAMESPACE))
 
 
 def _opt_out(world: World) -> None:

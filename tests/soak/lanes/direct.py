@@ -7,13 +7,11 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
 from typing import Self
-from urllib.parse import parse_qsl, unquote, urlsplit
+from urllib.parse import urlsplit
 
-import urllib3
 from typing_extensions import override
 from werkzeug.test import Client
 
@@ -22,19 +20,10 @@ from hooks.cluster import transport
 from hooks.cluster.connection import JSON, Connection
 from hooks.settings import read_settings
 from hooks.wiring import build_hook_app, prepare_cluster
-from simulator.cluster.httpapi.httpserver import Answer, Request
 from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from tests.scenarios.embedded_hooks import TOKEN
 from tests.scenarios.embedded_stage import EmbeddedStage
-
-
-@dataclass(frozen=True, slots=True)
-class _Connection(Connection):
-    respond: Callable[[transport.Request], transport.Response] = field(kw_only=True)
-
-    @override
-    def _send(self, request: transport.Request, *, repeated: bool = False) -> transport.Response:
-        return self.respond(request)
+from tests.support.in_process import connect_to, response_of
 
 
 class _Transport(HttpTransport):
@@ -101,7 +90,7 @@ class DirectStage(EmbeddedStage):
 
     def connect(self) -> Connection:
         """Return a server's connection to the API server."""
-        return _Connection("", urllib3.PoolManager(), lambda: None, respond=self.call_api)
+        return connect_to(self.call_api)
 
     def call_hook(self, path: str, body: bytes) -> Reply:
         """What Metacontroller gets for a call."""
@@ -109,12 +98,4 @@ class DirectStage(EmbeddedStage):
 
     def call_api(self, request: transport.Request) -> transport.Response:
         """What a hook server gets for a call."""
-        url, kind = urlsplit(request.url), request.headers.get("Content-Type", "")
-        query = dict(parse_qsl(url.query, keep_blank_values=True))
-        body, accept = request.payload or b"", request.headers.get("Accept", "")
-        answer = self._api_server.respond(
-            Request(request.method, unquote(url.path), query, kind, body, accept=accept)
-        )
-        assert isinstance(answer, Answer)
-        headers = {"Content-Type": answer.content_type, **answer.headers}
-        return transport.Response(answer.status, headers, answer.body)
+        return response_of(self._api_server, request)

@@ -1,0 +1,94 @@
+"""The embedded cluster's store, with its objects in dictionaries that a test may edit directly.
+
+Every API call passes the store's own rules. A test's edits pass none, so a test can set up any state,
+such as a recorded object with its resourceVersion, or a Pod that is stuck in Terminating.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from datetime import datetime
+from typing import TypeAlias
+
+from typing_extensions import override
+
+from simulator.cluster.apiclient import Resource
+from simulator.cluster.objects import Obj, name_of, namespace_of
+from simulator.cluster.store.kinds import SERVED
+from simulator.cluster.store.storage import Collection, Storage, StoreEvent
+from simulator.cluster.store.store import ObjectStore
+
+Objects: TypeAlias = dict[str, dict[str, Obj]]
+"""The objects by the plural of their kind, and then by :func:`key_of`."""
+
+
+def key_of(namespace: str | None, name: str) -> str:
+    """Return ``namespace/name``, or only the name of a cluster-scoped object."""
+    return f"{namespace}/{name}" if namespace else name
+
+
+class _Collection(Collection):
+    def __init__(self, entries: dict[str, Obj]) -> None:
+        super().__init__()
+        self._entries = entries
+
+    @override
+    def find(self, namespace: str, name: str) -> Obj | None:
+        return self._entries.get(key_of(namespace, name))
+
+    @override
+    def all(self, namespace: str | None) -> list[Obj]:
+        return [obj for obj in self._entries.values() if namespace in {None, namespace_of(obj)}]
+
+    @override
+    def put(self, obj: Obj) -> None:
+        self._entries[key_of(namespace_of(obj), name_of(obj))] = obj
+
+    @override
+    def remove(self, obj: Obj) -> None:
+        del self._entries[key_of(namespace_of(obj), name_of(obj))]
+
+
+class _Storage(Storage):
+    def __init__(self, served: Iterable[Resource], objects: Objects, revision: int) -> None:
+        super().__init__(served)
+        self.objects = objects
+        self.unlogged = revision
+        """The number of changes that are not in the log, because a test made them."""
+
+    @property
+    @override
+    def revision(self) -> int:
+        return self.unlogged + super().revision
+
+    @override
+    def of(self, resource: Resource) -> Collection | None:
+        if super().of(resource) is None:
+            return None
+        return _Collection(self.objects.setdefault(resource.plural, {}))
+
+    @override
+    def events_after(self, revision: int) -> list[StoreEvent]:
+        return [event for event in self._log if event.revision > revision]
+
+
+class EditableStore(ObjectStore):
+    """A store that reads and writes ``objects``. Watches do not report a test's direct edits."""
+
+    _storage: _Storage
+
+    def __init__(
+        self,
+        clock: Callable[[], datetime],
+        objects: Objects,
+        served: Iterable[Resource] = SERVED,
+        revision: int = 0,
+    ) -> None:
+        super().__init__(clock, ())
+        self._storage = _Storage(served, objects, revision)
+
+    def touch(self, obj: Obj) -> None:
+        """Give an object that a test has edited the next resourceVersion."""
+        with self._storage.lock:
+            self._storage.unlogged += 1
+            obj["metadata"]["resourceVersion"] = str(self.revision)
