@@ -8,23 +8,34 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
-from typing import TypeAlias
+from typing import Final, TypeAlias
+from urllib.parse import unquote
 
 from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
+from simulator.cluster.httpapi.targets import Paths, Target
 from simulator.cluster.objects import Obj, name_of, namespace_of
+from simulator.cluster.store.eventconversion import served_versions
 from simulator.cluster.store.kinds import SERVED
 from simulator.cluster.store.storage import Collection, Storage, StoreEvent
 from simulator.cluster.store.store import ObjectStore
 
 Objects: TypeAlias = dict[str, dict[str, Obj]]
 """The objects by the plural of their kind, and then by :func:`key_of`."""
+_PATHS: Final = Paths(served_versions(SERVED))
 
 
 def key_of(namespace: str | None, name: str) -> str:
     """Return ``namespace/name``, or only the name of a cluster-scoped object."""
     return f"{namespace}/{name}" if namespace else name
+
+
+def target_of(path: str) -> Target:
+    """Return the kind, namespace and name that an API path refers to."""
+    target = _PATHS.target(unquote(path))
+    assert target is not None, f"The embedded API server does not serve {path}."
+    return target
 
 
 class _Collection(Collection):
@@ -50,8 +61,9 @@ class _Collection(Collection):
 
 
 class _Storage(Storage):
-    def __init__(self, served: Iterable[Resource], objects: Objects, revision: int) -> None:
-        super().__init__(served)
+    def __init__(self, objects: Objects, revision: int) -> None:
+        super().__init__(())
+        self.kinds: dict[tuple[str, str], Resource] = {}
         self.objects = objects
         self.unlogged = revision
         """The number of changes that are not in the log, because a test made them."""
@@ -62,8 +74,12 @@ class _Storage(Storage):
         return self.unlogged + super().revision
 
     @override
+    def served(self) -> tuple[Resource, ...]:
+        return tuple(self.kinds.values())
+
+    @override
     def of(self, resource: Resource) -> Collection | None:
-        if super().of(resource) is None:
+        if (resource.api_version, resource.plural) not in self.kinds:
             return None
         return _Collection(self.objects.setdefault(resource.plural, {}))
 
@@ -85,7 +101,18 @@ class EditableStore(ObjectStore):
         revision: int = 0,
     ) -> None:
         super().__init__(clock, ())
-        self._storage = _Storage(served, objects, revision)
+        self._storage = _Storage(objects, revision)
+        self.serve(served)
+
+    def serve(self, served: Iterable[Resource]) -> None:
+        """Serve these kinds from now on, as if CRDs had been installed or removed."""
+        self._storage.kinds = {(each.api_version, each.plural): each for each in served}
+
+    def put(self, resource: Resource, obj: Obj) -> Obj:
+        """Create or replace an object without applying any rule, and report that to the watches."""
+        with self._storage.lock:
+            is_new = self.find(resource, namespace_of(obj), name_of(obj)) is None
+            return self._record("ADDED" if is_new else "MODIFIED", resource, obj)
 
     def touch(self, obj: Obj) -> None:
         """Give an object that a test has edited the next resourceVersion."""

@@ -14,7 +14,7 @@ from hooks.sync.rotationpolicy import sync
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.metacontroller.webhook import Reply
 from simulator.cluster.objects import Obj
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import World
 from tests.support.world import NOW, nodepool, policy
 
@@ -64,7 +64,7 @@ class Cluster:
     syncing: Syncing = field(default_factory=Syncing)
 
     def __post_init__(self) -> None:
-        self.api = MemoryApi(POOLS, POLICIES, EVENTS)
+        self.api = SpiedApi(POOLS, POLICIES, EVENTS)
         self.world = World(
             *self.objects,
             runs=yaml.safe_load(MANIFEST.read_text(encoding="utf-8")),

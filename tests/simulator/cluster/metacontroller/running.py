@@ -14,7 +14,7 @@ from simulator.cluster.metacontroller.kinds import CONTROLLERS
 from simulator.cluster.metacontroller.manager import ControllerManager
 from simulator.cluster.objects import Obj
 from tests.simulator.cluster.metacontroller.loopback import Received, Sent, serving
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (
     NODES_OF_POOL,
     SERVED,
@@ -52,7 +52,7 @@ class HookServer:
 
 class Running:
     def __init__(
-        self, api: MemoryApi, hook: HookServer, url: str, manager: ControllerManager
+        self, api: SpiedApi, hook: HookServer, url: str, manager: ControllerManager
     ) -> None:
         self.api = api
         self.hook = hook
@@ -98,7 +98,7 @@ class Running:
 
 @contextmanager
 def running(*objects: Obj, names: tuple[str, ...] = ()) -> Iterator[Running]:
-    api = MemoryApi(*SERVED, *CONTROLLERS, SECRETS)
+    api = SpiedApi(*SERVED, *CONTROLLERS, SECRETS)
     for obj in objects:
         api.put(obj)
     hook = HookServer()

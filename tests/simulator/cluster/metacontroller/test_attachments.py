@@ -59,7 +59,7 @@ def test_an_existing_attachment_is_never_changed_whatever_its_phase() -> None:
     world.sync_hook.answers = [{"attachments": [pod("a") | {"spec": {"a": "other"}}]}]
     world.settle()
     assert world.api.writes == []
-    assert world.api.get(PODS, "ns", "a")["spec"] == {"a": "<b>"}
+    assert world.api.get(PODS, "ns", "a")["spec"] == stored["spec"]
 
 
 @pytest.mark.parametrize("answer", [lists("a"), {}], ids=["listed", "left out"])

@@ -9,7 +9,7 @@ from simulator.cluster.apiclient import Resource
 from simulator.cluster.errors import ApiError, HookCallError, InvalidControllerError
 from simulator.cluster.metacontroller.webhook import Reply
 from simulator.cluster.objects import Obj
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (
     NODES_OF_POOL,
     POOLS,
@@ -117,7 +117,7 @@ def test_a_parent_that_changed_during_the_call_gets_its_status_and_keeps_the_cha
     assert world.pool()["status"] == {"x": 1, "observedGeneration": 4}
 
 
-class Contested(MemoryApi):
+class Contested(SpiedApi):
     """Somebody else is quicker with the parent, so many times."""
 
     def __init__(self, times: int) -> None:
@@ -233,7 +233,8 @@ def test_only_parents_with_its_labels_are_synced() -> None:
 
 
 def test_a_parent_that_is_being_deleted_still_gets_its_status() -> None:
-    world = world_with(TELLS, parent=pool(deletionTimestamp="2026-01-01T00:00:00Z"))
+    deleted = pool(deletionTimestamp="2026-01-01T00:00:00Z", finalizers=["toy.io/keep"])
+    world = world_with(TELLS, parent=deleted)
     world.settle()
     assert world.pool()["status"] == {"x": 1, "observedGeneration": 0}
 

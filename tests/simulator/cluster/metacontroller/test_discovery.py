@@ -7,14 +7,14 @@ import pytest
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.errors import ApiError, UnknownResourceError
 from simulator.cluster.metacontroller.clientgo.discovery import Discovery
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import PODS, SERVED
 
 
 def test_a_resource_is_found_by_plural_and_by_kind_and_asked_for_once(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    api = MemoryApi(*SERVED)
+    api = SpiedApi(*SERVED)
     discovery = Discovery(api)
     assert discovery.by_plural("v1", "pods") == PODS
 
@@ -26,19 +26,19 @@ def test_a_resource_is_found_by_plural_and_by_kind_and_asked_for_once(
 
 
 def test_a_miss_asks_again_so_that_later_kinds_are_found() -> None:
-    api = MemoryApi(*SERVED)
+    api = SpiedApi(*SERVED)
     discovery = Discovery(api)
     with pytest.raises(UnknownResourceError, match="can't find kind 'Late' in apiVersion 'v1'"):
         discovery.by_kind("v1", "Late")
     late = Resource("v1", "lates", "Late", namespaced=True)
-    api.served.append(late)
+    api.store.serve((*SERVED, late))
     assert discovery.by_kind("v1", "Late") == late
 
 
 def test_a_group_that_is_not_served_is_unknown_but_a_failing_server_is_an_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    api = MemoryApi(*SERVED)
+    api = SpiedApi(*SERVED)
     discovery = Discovery(api)
     with pytest.raises(UnknownResourceError):
         discovery.by_plural("nobody.io/v1", "things")

@@ -9,7 +9,7 @@ import pytest
 from simulator.cluster.errors import ApiError
 from simulator.cluster.metacontroller.clientgo.events import EventRecorder
 from simulator.cluster.objects import Obj
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import EVENTS, SERVED
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
@@ -23,7 +23,7 @@ POOL = {
 class Recording:
     def __init__(self) -> None:
         self.now = START
-        self.api = MemoryApi(*SERVED)
+        self.api = SpiedApi(*SERVED)
         self.recorder = EventRecorder(self.api, lambda: self.now)
 
     def warn(self, message: str, about: Obj = POOL, after: float = 0.001) -> None:

@@ -13,8 +13,8 @@ from simulator.cluster.errors import ApiError
 from simulator.cluster.metacontroller.hooks import SECRETS
 from simulator.cluster.metacontroller.kinds import CONTROLLERS, DECORATORS
 from simulator.cluster.metacontroller.manager import ControllerManager
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
 from tests.simulator.cluster.metacontroller.running import running, secret
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import (
     EVENTS,
     POOLS,
@@ -163,7 +163,7 @@ def test_a_controller_whose_kinds_are_installed_later_starts_then() -> None:
         toy["spec"]["resources"] = [{"apiVersion": "late.io/v1", "resource": "lates"}]
         run.api.put(toy)
         run.wait_for(lambda: run.api.list_all(EVENTS).items)
-        run.api.served.append(late)
+        run.api.store.serve((*run.api.store.served, late))
         run.api.put({"apiVersion": "late.io/v1", "kind": "Late", "metadata": {"name": "l"}})
         run.wait_for(lambda: run.hook.syncs)
 
@@ -230,7 +230,7 @@ def test_an_unexpected_failure_of_a_thread_ends_it(
 ) -> None:
     failures: list[object] = []
     monkeypatch.setattr(threading, "excepthook", failures.append)
-    api = MemoryApi(*SERVED, *CONTROLLERS, SECRETS)
+    api = SpiedApi(*SERVED, *CONTROLLERS, SECRETS)
 
     def explode(resource: Resource) -> Listing:
         if resource == DECORATORS:

@@ -10,7 +10,8 @@ import pytest
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.objects import Obj
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from simulator.cluster.store.kinds import PRIORITYCLASSES
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 from tests.simulator.cluster.metacontroller.world import APPS, EVENTS, NODES, PODS, FakeHook, World
 
 FIXTURES = Path(__file__).parents[3] / "fixtures" / "metacontroller"
@@ -20,6 +21,7 @@ SERVED = (
     NODES,
     APPS,
     EVENTS,
+    PRIORITYCLASSES,
     Resource(KARPENTER, "nodepools", "NodePool", namespaced=False, has_status=True),
     Resource(KARPENTER, "nodeclaims", "NodeClaim", namespaced=False, has_status=True),
     Resource(
@@ -59,7 +61,7 @@ def bystanders(request: Obj) -> list[Obj]:
 
 def world_of(request: Obj) -> World:
     """The world that a request shows, with the controller as it was applied."""
-    api = MemoryApi(*SERVED)
+    api = SpiedApi(*SERVED)
     groups = (*request["attachments"].values(), *request["related"].values())
     for obj in (request["object"], *bystanders(request)):
         api.place(obj)
@@ -113,6 +115,12 @@ def test_the_recorded_answer_creates_the_pod_that_metacontroller_created() -> No
     before = copy.deepcopy(surge["request"])
     del before["attachments"]["Pod.v1"][key]
     world = world_of(before)
+    priority = {
+        "metadata": {"name": there["spec"]["priorityClassName"]},
+        "value": there["spec"]["priority"],
+        "preemptionPolicy": there["spec"]["preemptionPolicy"],
+    }
+    world.api.store.create(PRIORITYCLASSES, priority)
     world.sync_hook.answers = [surge["response"]]
     world.settle_with_related()
     created = world.api.get(PODS, *key.split("/"))["metadata"]
@@ -125,7 +133,7 @@ def test_the_recorded_answer_creates_the_pod_that_metacontroller_created() -> No
 @pytest.mark.parametrize("line", POLICY, ids=["rotation done", "a node gone"])
 def test_the_sync_request_of_a_recorded_composite_is_the_recorded_request(line: Obj) -> None:
     request = line["request"]
-    api = MemoryApi(*SERVED)
+    api = SpiedApi(*SERVED)
     for obj in (request["parent"], *request["related"]["NodePool.karpenter.sh/v1"].values()):
         api.place(obj)
     applied = {key: value for key, value in request["controller"].items() if key != "status"}

@@ -17,7 +17,7 @@ from simulator.cluster.metacontroller.kinds import engine
 from simulator.cluster.metacontroller.syncloop import ControllerContext, Hooks
 from simulator.cluster.metacontroller.webhook import Hook, Reply, Transport
 from simulator.cluster.objects import Obj, metadata_of
-from tests.simulator.cluster.metacontroller.memory_api import MemoryApi
+from tests.simulator.cluster.metacontroller.spied_api import SpiedApi
 
 POOLS = Resource("toy.io/v1", "pools", "Pool", namespaced=False, has_status=True)
 APPS = Resource("apps/v1", "deployments", "Deployment", namespaced=True, has_status=True)
@@ -104,11 +104,11 @@ class World:
         runs: Obj | None = None,
         sync: FakeHook | None = None,
         customize: FakeHook | None = None,
-        api: MemoryApi | None = None,
+        api: SpiedApi | None = None,
         transport: Transport | None = None,
         customizing: Transport | None = None,
     ) -> None:
-        self.api = MemoryApi(*SERVED) if api is None else api
+        self.api = SpiedApi(*SERVED) if api is None else api
         for obj in objects:
             self.api.put(obj)
         self.seconds = 0.0
