@@ -77,8 +77,6 @@ class Served(Asked):
 @pytest.fixture
 def served(tmp_path: Path) -> Iterator[Served]:
     standin = StandIn()
-    kinds = {PODS: "Pod", SETS: "ReplicaSet", DEPLOYMENTS: "Deployment", EVENTS: "Event"}
-    standin.collections |= kinds
     standin.put(PODS, evicted())
     standin.put(SETS, replica_set())
     standin.put(DEPLOYMENTS, deployment())

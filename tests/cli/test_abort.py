@@ -69,7 +69,7 @@ def test_nothing_is_in_flight(server: StandIn, run: Run) -> None:
 
 def test_the_pool_does_not_exist(server: StandIn, run: Run) -> None:
     assert refused(server, run, "nope") == (
-        "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid "
+        "Error: nodepools.karpenter.sh \"nope\" not found. Run 'kubectl get nodepools' to list the valid "
         "names.\n"
     )
 

@@ -191,5 +191,8 @@ def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
     assert (done.exit_code, done.stdout, done.stderr) == (
         1,
         "",
-        "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
+        (
+            'Error: nodepools.karpenter.sh "nope" not found. '
+            "Run 'kubectl get nodepools' to list the valid names.\n"
+        ),
     )

@@ -159,23 +159,18 @@ def test_wrong_use(server: StandIn, run: Run, words: list[str], says: str) -> No
 
 
 @pytest.mark.parametrize(
-    ("words", "says"),
+    ("words", "kind"),
     [
-        (
-            ["nope", "--created-before", BEFORE],
-            "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
-        ),
-        (
-            ["nope", "--cancel"],
-            "Error: nodepools \"nope\" not found. Run 'kubectl get nodepools' to list the valid names.\n",
-        ),
-        (
-            ["--claim", "nope"],
-            "Error: nodeclaims \"nope\" not found. Run 'kubectl get nodeclaims' to list the valid names.\n",
-        ),
+        (["nope", "--created-before", BEFORE], "nodepools"),
+        (["nope", "--cancel"], "nodepools"),
+        (["--claim", "nope"], "nodeclaims"),
     ],
 )
-def test_what_does_not_exist(run: Run, words: list[str], says: str) -> None:
+def test_what_does_not_exist(run: Run, words: list[str], kind: str) -> None:
+    says = (
+        f'Error: {kind}.karpenter.sh "nope" not found. '
+        f"Run 'kubectl get {kind}' to list the valid names.\n"
+    )
     done = run("rotate", *words)
     assert (done.exit_code, done.stdout, done.stderr) == (1, "", says)
 
@@ -289,7 +284,8 @@ def _imaged(name: str, image: str, *, drifted: bool = True, created: str = BEFOR
 @pytest.fixture
 def fleet(server: StandIn) -> StandIn:
     _govern(server)
-    server.objects = {path: each for path, each in server.objects.items() if CLAIMS not in path}
+    for path in [path for path in server.objects if CLAIMS in path]:
+        del server.objects[path]
     server.put(POOLS, pool("db"), pool("web"))
     server.put(
         CLAIMS,

@@ -80,7 +80,7 @@ def test_without_a_token_nothing_is_served(environ: dict[str, str], tmp_path: Pa
 def test_a_cluster_that_lacks_something_is_refused_in_one_line(
     server: StandIn, environ: dict[str, str], lacking: str, told: str
 ) -> None:
-    del server.collections[lacking]
+    server.stop_serving(lacking)
     result = serve(environ)
     (line,) = result.stderr.splitlines()
     assert (result.exit_code, line.startswith(f"Error: the cluster {told}")) == (1, True)

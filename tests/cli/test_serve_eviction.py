@@ -41,9 +41,7 @@ SCRIPT = (
 @pytest.fixture
 def environ(server: StandIn, tmp_path: Path) -> dict[str, str]:
     # Nothing of Karpenter, of Metacontroller or of ours is served.
-    server.collections = {
-        path: kind for path, kind in server.collections.items() if path.startswith("/api/v1/")
-    }
+    server.stop_serving("/apis/")
     (tmp_path / "tls.crt").write_bytes(PAIR.cert)
     (tmp_path / "tls.key").write_bytes(PAIR.key)
     return {

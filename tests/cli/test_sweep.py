@@ -82,6 +82,7 @@ TRACKING = (
 
 
 def test_it_removes_and_tells(installed: StandIn, run: Run) -> None:
+    spec = installed.objects[f"{deployments_of('shop')}/web"]["spec"]
     done = run("sweep")
     assert (done.exit_code, done.stderr) == (0, "")
     assert done.stdout.splitlines() == [
@@ -96,7 +97,7 @@ def test_it_removes_and_tells(installed: StandIn, run: Run) -> None:
     web = installed.objects[f"{deployments_of('shop')}/web"]
     assert (web["metadata"]["annotations"], web["spec"]) == (
         drain(rollout_timeout="25m"),
-        deployment("shop", "web", restarted_at="t")["spec"],
+        spec,
     )
 
 
@@ -185,10 +186,8 @@ def test_placeholders_of_another_namespace(
     installed: StandIn, run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     other = "/api/v1/namespaces/other/pods"
-    installed.collections[other] = "Pod"
-    installed.put(other, placeholder("old-2"))
+    installed.put(other, placeholder("old-2", namespace="other"))
     monkeypatch.setenv("NODEROTATION_NAMESPACE", "other")
-    installed.objects[f"{other}/noderotation-surge-old-2"]["metadata"]["namespace"] = "other"
     assert "Pod other/noderotation-surge-old-2: removed" in run("sweep").stdout.splitlines()
     assert f"{PODS}/noderotation-surge-old-1" in installed.objects
 

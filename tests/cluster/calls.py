@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from hooks.cluster.connection import Connection
+from tests.cluster.things import EVENT
 
 NODES = "/api/v1/nodes"
 NODE = f"{NODES}/n1"
@@ -14,7 +15,7 @@ ADD = [{"op": "add", "path": "/metadata/annotations", "value": {"a": "b"}}]
 Call = Callable[[Connection], object]
 CALLS: list[tuple[str, Call]] = [
     ("GET", lambda c: c.get(NODE)),
-    ("POST", lambda c: c.create(EVENTS, {"metadata": {"name": "e"}})),
+    ("POST", lambda c: c.create(EVENTS, EVENT)),
     ("PATCH", lambda c: c.patch(NODE, ADD)),
     ("DELETE", lambda c: c.delete(NODE, uid="uid-n1")),
 ]

@@ -6,7 +6,7 @@ from tests.cluster.standin import Reply, Rule, Seen, StandIn, status_of
 
 
 def annotations_of(server: StandIn, path: str) -> dict[str, str]:
-    found: dict[str, str] = server.objects[path]["metadata"]["annotations"]
+    found: dict[str, str] = server.objects[path]["metadata"].get("annotations", {})
     return found
 
 

@@ -1,8 +1,7 @@
-"""A stand-in API server over HTTP, which keeps what came over the wire.
+"""The embedded API server behind a socket that a test controls.
 
-It answers as kube-apiserver v1.36.3 was seen to answer: a bare 422 for a JSON Patch that can't be
-applied, 404 with the object's name in ``details`` for an object and a plain text 404 for a path
-that isn't served, 409 for a precondition that doesn't hold.
+The embedded server answers every request that no rule answers first. This module adds what happens on the
+wire: a log of the requests with their headers, scripted replies, delays, and lost connections.
 """
 
 from __future__ import annotations
@@ -10,41 +9,24 @@ from __future__ import annotations
 import copy
 import json
 import threading
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Final
-from urllib.parse import parse_qsl, urlsplit
+from urllib.parse import parse_qsl, unquote, urlsplit
 
-import jsonpatch
-import jsonpointer
 from typing_extensions import override
 from urllib3 import HTTPHeaderDict
 
-from simulator.cluster.store.kinds import PODS
-from simulator.cluster.store.queryselectors import matcher_from
+from simulator.cluster.httpapi.httpserver import Answer, Request
+from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.httpapi.targets import prefix_of
+from simulator.cluster.store.defaults import complete
+from simulator.cluster.store.kinds import SERVED
+from tests.support.editable_store import EditableStore, Objects, key_of, target_of
 
 Json = dict[str, Any]
-
-COLLECTIONS: Final = {
-    "/apis/karpenter.sh/v1/nodepools": "NodePool",
-    "/apis/karpenter.sh/v1/nodeclaims": "NodeClaim",
-    "/apis/noderotation.io/v1alpha1/rotationpolicies": "RotationPolicy",
-    "/apis/metacontroller.k8s.io/v1alpha1/decoratorcontrollers": "DecoratorController",
-    "/apis/events.k8s.io/v1/namespaces/default/events": "Event",
-    "/api/v1/nodes": "Node",
-    "/api/v1/pods": "Pod",
-    "/apis/policy/v1/poddisruptionbudgets": "PodDisruptionBudget",
-    "/apis/apps/v1/deployments": "Deployment",
-    "/apis/apps/v1/replicasets": "ReplicaSet",
-    "/apis/apps/v1/daemonsets": "DaemonSet",
-    "/apis/apps/v1/statefulsets": "StatefulSet",
-    "/apis/batch/v1/jobs": "Job",
-    "/apis/apps/v1/namespaces/shop/replicasets": "ReplicaSet",
-    "/apis/apps/v1/namespaces/shop/deployments": "Deployment",
-    "/apis/apps/v1/namespaces/lab/deployments": "Deployment",
-    "/api/v1/namespaces/node-rotation-system/pods": "Pod",
-}
 
 
 @dataclass(frozen=True)
@@ -96,20 +78,61 @@ HANG_UP: Final = Reply(0)
 NOT_SERVED: Final = Reply(404, b"404 page not found\n", {"Content-Type": "text/plain"})
 
 
+class ObjectsByPath(MutableMapping[str, Json]):
+    """The stored objects themselves, which a test may edit, by their API paths."""
+
+    def __init__(self, stored: Objects) -> None:
+        self._stored = stored
+
+    def _place(self, path: str) -> tuple[dict[str, Json], str]:
+        target = target_of(path)
+        entries = self._stored.setdefault(target.resource.plural, {})
+        return entries, key_of(target.namespace, target.name)
+
+    @override
+    def __getitem__(self, path: str) -> Json:
+        entries, key = self._place(path)
+        return entries[key]
+
+    @override
+    def __setitem__(self, path: str, obj: Json) -> None:
+        entries, key = self._place(path)
+        entries[key] = obj
+
+    @override
+    def __delitem__(self, path: str) -> None:
+        entries, key = self._place(path)
+        del entries[key]
+
+    @override
+    def __iter__(self) -> Iterator[str]:
+        for kind in SERVED:
+            for key in self._stored.get(kind.plural, ()):
+                namespace, _, name = key.rpartition("/")
+                scope = f"/namespaces/{namespace}" if namespace else ""
+                yield f"{prefix_of(kind.api_version)}{scope}/{kind.plural}/{name}"
+
+    @override
+    def __len__(self) -> int:
+        return sum(map(len, self._stored.values()))
+
+
 class StandIn:
-    """Objects by path, a log of requests, and rules that may answer first."""
+    """A server with its ``objects``, a log of the requests, and rules that may answer first."""
 
     def __init__(self) -> None:
-        self.collections = dict(COLLECTIONS)
-        self.objects: dict[str, Json] = {}
+        self._stored: Objects = {}
+        self._store = EditableStore(lambda: datetime.now(UTC), self._stored, revision=100)
+        self._api = ApiServer(self._store)
+        self.objects = ObjectsByPath(self._stored)
         self.seen: list[Seen] = []
         self.rules: list[Rule] = []
         self.page = 500
+        """The most objects in a page of a list, whatever the client asks for."""
         self.connections = 0
         self.was_waited_for = False
         """Whether an answer has left that was kept back for ``LONG``."""
         self.stopped = threading.Event()
-        self._version = 100
         self._lock = threading.Lock()
         self._server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
         self._server.daemon_threads = True
@@ -134,13 +157,30 @@ class StandIn:
             reply.after.wait(LONG)
 
     def put(self, collection: str, *objects: Json) -> None:
-        """Store objects, each with a UID and a resourceVersion of its own where it has none."""
+        """Store objects, with the API server's defaults, a UID and a resourceVersion if they lack those."""
+        target = target_of(collection)
+        kind = target.resource
         for given in objects:
-            stored = copy.deepcopy(given)
-            self._version += 1
-            stored["metadata"].setdefault("uid", f"uid-{stored['metadata']['name']}")
-            stored["metadata"].setdefault("resourceVersion", str(self._version))
-            self.objects[f"{collection}/{stored['metadata']['name']}"] = stored
+            stored = {"apiVersion": kind.api_version, "kind": kind.kind, **copy.deepcopy(given)}
+            complete(kind, stored)
+            meta = stored["metadata"]
+            meta.setdefault("uid", f"uid-{meta['name']}")
+            if kind.namespaced:
+                meta.setdefault("namespace", target.namespace or "default")
+            if "resourceVersion" not in meta:
+                self._store.touch(stored)
+            key = key_of(meta.get("namespace"), meta["name"])
+            self._stored.setdefault(kind.plural, {})[key] = stored
+
+    def stop_serving(self, *prefixes: str) -> None:
+        """Remove the kinds whose collections' paths begin like this, as if their CRDs were missing."""
+        served = [
+            kind
+            for kind in self._store.served
+            if not f"{prefix_of(kind.api_version)}/{kind.plural}".startswith(prefixes)
+        ]
+        self._store.serve(served)
+        self._api = ApiServer(self._store)
 
     def writes(self) -> list[tuple[str, str]]:
         return [(seen.method, seen.path) for seen in self.seen if seen.method != "GET"]
@@ -152,88 +192,24 @@ class StandIn:
                 reply = rule(seen)
                 if reply is not None:
                     return reply
-            return self._answer(replace(seen, path=seen.path.removesuffix("/status")))
+            return self._pass_on(seen)
 
-    def _serves(self, collection: str) -> bool:
-        """Return whether the path is a collection, either of the whole cluster or of one namespace."""
-        in_namespace = collection.partition("/namespaces/")[2].count("/") == 1
-        return collection in self.collections or (
-            in_namespace and _of_all_namespaces(collection) in self.collections
+    def _pass_on(self, seen: Seen) -> Reply:
+        query = dict(seen.query)
+        if "limit" in query:
+            query["limit"] = str(min(int(query["limit"]), self.page))
+        request = Request(
+            seen.method,
+            unquote(seen.path),
+            query,
+            seen.headers.get("Content-Type", ""),
+            b"" if seen.body is None else json.dumps(seen.body).encode(),
+            accept=seen.headers.get("Accept", ""),
         )
-
-    def _answer(self, seen: Seen) -> Reply:
-        if self._serves(seen.path):
-            return self._list(seen) if seen.method == "GET" else self._create(seen)
-        collection, _, name = seen.path.rpartition("/")
-        if not self._serves(collection):
-            return self._discover(seen.path)
-        if seen.path not in self.objects:
-            kind = collection.rpartition("/")[2]
-            message = f'{kind} "{name}" not found'
-            return status_of(404, "NotFound", name=name, kind=kind, message=message)
-        if seen.method == "GET":
-            return Reply(200, self.objects[seen.path])
-        return self._patch(seen) if seen.method == "PATCH" else self._delete(seen)
-
-    def _discover(self, path: str) -> Reply:
-        if path == "/version":
-            return Reply(200, {"major": "1", "minor": "36"})
-        kept = [collection.rpartition("/") for collection in self.collections]
-        plurals = [plural for group, _, plural in kept if group == path]
-        return Reply(200, {"resources": [{"name": p} for p in plurals]}) if plurals else NOT_SERVED
-
-    def _list(self, seen: Seen) -> Reply:
-        start = int(seen.query.get("continue", "0"))
-        size = min(int(seen.query["limit"]), self.page)
-        selectors = (seen.query.get(key, "") for key in ("labelSelector", "fieldSelector"))
-        matcher = matcher_from(PODS, *selectors)
-        items = [
-            item
-            for path, item in self.objects.items()
-            if seen.path in _collections_of(path, item) and matcher.matches(item)
-        ]
-        more = {"continue": str(start + size)} if start + size < len(items) else {}
-        return Reply(200, {"items": items[start : start + size], "metadata": more})
-
-    def _create(self, seen: Seen) -> Reply:
-        path = f"{seen.path}/{seen.body['metadata']['name']}"
-        if path in self.objects:
-            return status_of(409, "AlreadyExists", name=seen.body["metadata"]["name"])
-        self.put(seen.path, seen.body)
-        return Reply(201, self.objects[path])
-
-    def _patch(self, seen: Seen) -> Reply:
-        if seen.headers["Content-Type"] != "application/json-patch+json":
-            return status_of(415, "UnsupportedMediaType")
-        try:
-            changed = jsonpatch.apply_patch(self.objects[seen.path], seen.body)
-        except (jsonpatch.JsonPatchException, jsonpointer.JsonPointerException):
-            return status_of(422, "Invalid")
-        self._version += 1
-        changed["metadata"]["resourceVersion"] = str(self._version)
-        self.objects[seen.path] = changed
-        return Reply(200, changed)
-
-    def _delete(self, seen: Seen) -> Reply:
-        meta = self.objects[seen.path]["metadata"]
-        if any(meta[key] != value for key, value in seen.body["preconditions"].items()):
-            return status_of(409, "Conflict", name=meta["name"])
-        del self.objects[seen.path]
-        return Reply(200, {"kind": "Status", "status": "Success"})
-
-
-def _of_all_namespaces(path: str) -> str:
-    """The path under which the whole cluster's objects of this one's kind are listed."""
-    group, _, rest = path.partition("/namespaces/")
-    return f"{group}/{rest.split('/')[1]}" if rest else ""
-
-
-def _collections_of(path: str, item: Json) -> set[str]:
-    """Return the paths that list the object stored under ``path``: the cluster's and its namespace's."""
-    stored = path.rpartition("/")[0]
-    everywhere = _of_all_namespaces(path) or stored
-    group, _, plural = everywhere.rpartition("/")
-    return {stored, everywhere, f"{group}/namespaces/{item['metadata'].get('namespace')}/{plural}"}
+        answer = self._api.respond(request)
+        assert isinstance(answer, Answer), "The stand-in serves no watches."
+        headers = {"Content-Type": answer.content_type, **answer.headers}
+        return Reply(answer.status, answer.body, headers)
 
 
 def _handler(standin: StandIn) -> type[BaseHTTPRequestHandler]:

@@ -13,7 +13,7 @@ from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Unavailable
 from hooks.cluster.throttling import MAX_RETRIES, Retries
 from tests.cluster.calls import ADD, NODE, NODES
-from tests.cluster.standin import LONG, Reply, StandIn, status_of
+from tests.cluster.standin import LONG, Reply, Seen, StandIn, status_of
 
 GZIP = {"Content-Encoding": "gzip"}
 PAGE = gzip.compress(json.dumps({"items": [{"padding": "x" * 2**21}]}).encode())
@@ -121,11 +121,17 @@ def test_no_wait_outlasts_a_deadline_and_a_server_never_waits(
     assert (waits, len(server.seen)) == ([], 2)
 
 
-@pytest.mark.parametrize(("offered", "requests"), [({}, 6), ({"continue": "2"}, 4)])
+@pytest.mark.parametrize(("offers_token", "requests"), [(False, 6), (True, 4)])
 def test_an_expired_list_yields_each_object_once(
-    server: StandIn, command: Connection, offered: dict[str, str], requests: int
+    server: StandIn, command: Connection, requests: int, *, offers_token: bool
 ) -> None:
-    fail_once(server, 3, Reply(410, {"reason": "Expired", "metadata": offered}))
+    def expire(seen: Seen) -> Reply | None:
+        if len(server.seen) != 3:
+            return None
+        offered = {"continue": seen.query["continue"]} if offers_token else {}
+        return Reply(410, {"reason": "Expired", "metadata": offered})
+
+    server.rules.append(expire)
     assert (names(command), len(server.seen)) == (["n1", "n2", "n3"], requests)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 
@@ -72,8 +73,8 @@ def test_a_list_is_read_page_by_page(server: StandIn, connection: Connection) ->
     assert names == ["n1", "n2", "n3", "n4", "n5"]
     assert [dict(seen.query) for seen in server.seen] == [
         {"labelSelector": "a/b", "limit": "500"},
-        {"labelSelector": "a/b", "limit": "500", "continue": "2"},
-        {"labelSelector": "a/b", "limit": "500", "continue": "4"},
+        {"labelSelector": "a/b", "limit": "500", "continue": ANY},
+        {"labelSelector": "a/b", "limit": "500", "continue": ANY},
     ]
 
 

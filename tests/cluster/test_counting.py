@@ -16,13 +16,13 @@ from hooks.cluster.verbs import ApiClient
 from hooks.telemetry.calls import count_calls
 from hooks.telemetry.metrics import Metrics
 from tests.cluster.standin import LONG, StandIn
+from tests.cluster.things import EVENT
 from tests.support.live import Json
 from tests.support.scene import running
 from tests.support.singleton import cluster, deployment, evicted, replica_set
 from tests.support.world import uid_of
 from tests.telemetry.test_metrics import samples
 
-EVENT = {"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name": "e"}}
 STORED = (
     resources.NODEPOOLS,
     resources.NODECLAIMS,

@@ -17,20 +17,18 @@ from hooks.cluster.errors import Conflict, NotFound, OutOfTime, Refused
 from hooks.cluster.responses import Json
 from hooks.drain.model import Deployment
 from hooks.drain.writes import build_event, build_patch
+from tests.cluster import things
 from tests.cluster.standin import StandIn, status_of
 
 PODS = "/api/v1/namespaces/shop/pods"
 SETS = "/apis/apps/v1/namespaces/shop/replicasets"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/shop/deployments"
 EVENTS = "/apis/events.k8s.io/v1/namespaces/shop/events"
-EVENT = {"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name": "e"}}
+EVENT = things.EVENT | {"regarding": {"kind": "Deployment", "namespace": "shop", "name": "web"}}
 
 
 @pytest.fixture
-def verbs(server: StandIn, connection: Connection) -> DrainApiClient:
-    server.collections |= {
-        PODS: "Pod", SETS: "ReplicaSet", DEPLOYMENTS: "Deployment", EVENTS: "Event",
-    }  # fmt: skip
+def verbs(connection: Connection) -> DrainApiClient:
     return DrainApiClient(connection)
 
 

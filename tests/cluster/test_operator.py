@@ -49,7 +49,7 @@ def test_lists(server: StandIn, cluster: AdminClient) -> None:
 
 
 def test_a_kind_that_is_not_installed_is_named(server: StandIn, cluster: AdminClient) -> None:
-    del server.collections[POLICIES]
+    server.stop_serving(POLICIES)
     with pytest.raises(NotServed) as raised:
         cluster.list_policies()
     assert str(raised.value) == (

@@ -54,8 +54,7 @@ def test_an_object_that_happens_to_have_that_name_is_as_good(
 def test_a_missing_kind(
     server: StandIn, connection: Connection, missing: list[str], line: str
 ) -> None:
-    for collection in missing:
-        del server.collections[collection]
+    server.stop_serving(*missing)
     assert preflight(connection) == f"the cluster does not serve {line}"
 
 

@@ -90,6 +90,7 @@ def installed(server: StandIn) -> StandIn:
 def test_uninstalling_leaves_nothing_of_ours_and_all_of_the_operators(
     installed: StandIn, connection: Connection
 ) -> None:
+    spec = {path: thing["spec"] for path, thing in installed.objects.items()}
     swept = sweep_all(connection, NAMESPACE)
     assert swept.failures == ()
     assert [(change.kind, change.name) for change in swept.changes] == [
@@ -111,11 +112,11 @@ def test_uninstalling_leaves_nothing_of_ours_and_all_of_the_operators(
     assert left == {
         f"{POOLS}/api": (
             {"operators/own": "1", OURS + "freeze": "2030-01-01T00:00:00Z"},
-            None,
+            spec[f"{POOLS}/api"],
             False,
         ),
-        f"{CLAIMS}/api-1": ({"karpenter.sh/own": "1"}, None, False),
-        f"{CLAIMS}/api-2": ({}, None, False),
+        f"{CLAIMS}/api-1": ({"karpenter.sh/own": "1"}, spec[f"{CLAIMS}/api-1"], False),
+        f"{CLAIMS}/api-2": ({}, spec[f"{CLAIMS}/api-2"], False),
         f"{NODES}/old": ({}, {}, False),
         f"{NODES}/host": ({"x": "y"}, {}, False),
         f"{NODES}/operators": ({DO_NOT_DISRUPT: "true"}, {"unschedulable": True}, False),
@@ -124,7 +125,7 @@ def test_uninstalling_leaves_nothing_of_ours_and_all_of_the_operators(
             {"unschedulable": True},
             False,
         ),
-        f"{PODS}/noderotation-hooks-5d9": ({}, None, False),
+        f"{PODS}/noderotation-hooks-5d9": ({}, spec[f"{PODS}/noderotation-hooks-5d9"], False),
     }
 
 
@@ -173,8 +174,7 @@ def test_it_refuses_when_that_cannot_be_found_out(
 def test_metacontroller_and_karpenter_may_be_gone_already(
     installed: StandIn, connection: Connection
 ) -> None:
-    for collection in (CONTROLLERS, POOLS, CLAIMS):
-        del installed.collections[collection]
+    installed.stop_serving(CONTROLLERS, POOLS, CLAIMS)
     swept = sweep_all(connection, NAMESPACE)
     assert ([change.kind for change in swept.changes], swept.failures) == (
         ["Pod", "Node", "Node"],

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from datetime import UTC, datetime
+from unittest.mock import ANY
 
 import pytest
 
@@ -59,15 +60,15 @@ def drained(server: StandIn) -> StandIn:
 def test_only_what_the_drain_itself_wrote_goes_and_no_template_changes(
     drained: StandIn, connection: Connection
 ) -> None:
-    before = copy.deepcopy(drained.objects)
+    before = copy.deepcopy(dict(drained.objects))
     assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
     assert drained.writes() == [("PATCH", LIVE), ("PATCH", DONE)]
     for path, left in ((LIVE, {"own": "1", **drain(rollout_timeout="25m")}), (DONE, {})):
-        before[path]["metadata"]["annotations"] = left
-        before[path]["metadata"]["resourceVersion"] = drained.objects[path]["metadata"][
-            "resourceVersion"
-        ]
-    assert drained.objects == before
+        # The API server changes the version and the generation, and stores no empty annotations.
+        del before[path]["metadata"]["annotations"]
+        before[path]["metadata"] |= {"annotations": left} if left else {}
+        before[path]["metadata"] |= {"resourceVersion": ANY, "generation": ANY}
+    assert dict(drained.objects) == before
 
 
 def test_every_patch_tests_the_version(drained: StandIn, connection: Connection) -> None:
@@ -84,7 +85,7 @@ def test_a_long_list_comes_page_by_page(drained: StandIn, connection: Connection
     drained.page = 2
     assert sweep_all(connection, NAMESPACE) == SweepResult((FROM_LIVE, FROM_DONE))
     pages = [seen.query for seen in drained.seen if seen.path == DEPLOYMENTS]
-    assert pages == [{"limit": "50"}, {"limit": "50", "continue": "2"}]
+    assert pages == [{"limit": "50"}, {"limit": "50", "continue": ANY}]
 
 
 def test_a_dry_run_tells_the_same_and_writes_nothing(
@@ -190,7 +191,7 @@ def test_the_copies_on_replicasets_go_after_what_they_are_copied_from(
 def test_the_sweep_at_the_start_asks_for_no_deployment(
     drained: StandIn, connection: Connection
 ) -> None:
-    before = copy.deepcopy(drained.objects)
+    before = copy.deepcopy(dict(drained.objects))
     assert sweep_stale(connection, NAMESPACE, NOW) == SweepResult()
     assert [seen.path for seen in drained.seen if seen.path.startswith("/apis/apps/")] == []
-    assert drained.objects == before
+    assert dict(drained.objects) == before

@@ -6,6 +6,7 @@ import inspect
 import math
 from collections.abc import Callable
 from dataclasses import replace
+from unittest.mock import ANY
 
 import pytest
 
@@ -22,6 +23,7 @@ from hooks.cluster.resources import PODDISRUPTIONBUDGETS
 from hooks.cluster.responses import UNKNOWN_KIND_MESSAGE, Json
 from hooks.cluster.verbs import Api, ApiClient
 from tests.cluster.standin import NOT_SERVED, StandIn, status_of
+from tests.cluster.things import EVENT
 
 POOLS = "/apis/karpenter.sh/v1/nodepools"
 CLAIMS = "/apis/karpenter.sh/v1/nodeclaims"
@@ -30,7 +32,6 @@ PODS = "/api/v1/pods"
 BUDGETS = "/apis/policy/v1/poddisruptionbudgets"
 OURS = "/api/v1/namespaces/node-rotation-system/pods"
 EVENTS = "/apis/events.k8s.io/v1/namespaces/default/events"
-EVENT = {"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name": "e"}}
 
 
 @pytest.fixture
@@ -130,7 +131,7 @@ def test_the_budgets_come_from_every_namespace(server: StandIn, verbs: ApiClient
     assert [each["metadata"]["name"] for each in verbs.list_all(PODDISRUPTIONBUDGETS)] == ["a", "b"]
     assert [(seen.path, seen.query) for seen in server.seen] == [
         (BUDGETS, {"limit": "500"}),
-        (BUDGETS, {"limit": "500", "continue": "1"}),
+        (BUDGETS, {"limit": "500", "continue": ANY}),
     ]
 
 

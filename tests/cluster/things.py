@@ -18,6 +18,19 @@ OURS = "noderotation.io/"
 DRAIN = "graceful-drain.stonal.com/"
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 
+EVENT: Json = {
+    "apiVersion": "events.k8s.io/v1",
+    "kind": "Event",
+    "metadata": {"name": "e"},
+    "eventTime": "2026-11-29T20:00:00.000000Z",
+    "reportingController": "noderotation.io/hooks",
+    "reportingInstance": "test",
+    "action": "Rotate",
+    "reason": "RotationStarted",
+    "type": "Normal",
+}
+"""The smallest Event that the API server accepts in the namespace ``default``."""
+
 
 def ours(**values: str) -> dict[str, str]:
     """Spell annotations of ours: ``started_at`` is ``noderotation.io/started-at``."""
@@ -53,10 +66,12 @@ def claim(
         "metadata": {
             "name": name,
             "creationTimestamp": created,
+            "finalizers": ["karpenter.sh/termination"],
             "labels": {"karpenter.sh/nodepool": of},
             "annotations": annotations or {},
             **metadata,
         },
+        "spec": {"expireAfter": "Never"},
         "status": {"nodeName": f"node-of-{name}"},
     }
 

@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property, partial
 from typing import Any, Final
-from urllib.parse import unquote
 
 from typing_extensions import override
 
@@ -21,11 +20,9 @@ from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import AlreadyExists, ClusterError
 from hooks.cluster.verbs import ApiClient
 from simulator.cluster.httpapi.server import ApiServer
-from simulator.cluster.httpapi.targets import Paths, Target
-from simulator.cluster.store.eventconversion import served_versions
 from simulator.cluster.store.identity import copied
 from simulator.cluster.store.kinds import SERVED
-from tests.support.editable_store import EditableStore, Objects, key_of
+from tests.support.editable_store import EditableStore, Objects, key_of, target_of
 from tests.support.in_process import UNUSED_POOL, connect_to, response_of
 
 Json = dict[str, Any]
@@ -35,7 +32,6 @@ CLAIM, POOL, NODE, POD = "nodeclaims", "nodepools", "nodes", "pods"
 BUDGET, DEPLOYMENT, REPLICASET = "poddisruptionbudgets", "deployments", "replicasets"
 FIRST_REVISION: Final = 1_000_000
 """This is later than the resourceVersion of any recorded object."""
-_PATHS: Final = Paths(served_versions(SERVED))
 _ON_ONE_NODE: Final = re.compile(r"spec\.nodeName=([^,]+)")
 
 
@@ -106,12 +102,6 @@ def _failure(logged: Json, error: ClusterError) -> Json:
     return {verb: logged.get("name", target), "raises": type(error).__name__}
 
 
-def _target(path: str) -> Target:
-    target = _PATHS.target(unquote(path))
-    assert target is not None, f"The embedded API server does not serve {path}."
-    return target
-
-
 @dataclass(frozen=True, slots=True)
 class _Logged(Connection):
     """Passes each call on to ``server``, after the cluster has logged it and may have injected a fault."""
@@ -121,7 +111,7 @@ class _Logged(Connection):
 
     @override
     def get(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Json:
-        target = _target(path)
+        target = target_of(path)
         kind, key = target.shown, key_of(target.namespace, target.name)
         self.live.reads.append(f"get {kind} {key}")
         self.live.calls.append({"get": f"{kind}/{key}"})
@@ -130,7 +120,7 @@ class _Logged(Connection):
 
     @override
     def items(self, path: str, query: Mapping[str, str] = NO_QUERY) -> Iterator[Json]:
-        target = _target(path)
+        target = target_of(path)
         on_one_node = _ON_ONE_NODE.fullmatch(query.get("fieldSelector", ""))
         node = on_one_node[1] if on_one_node else ""
         self.live.reads.append(f"list {target.shown} {node}".strip())
@@ -140,14 +130,14 @@ class _Logged(Connection):
 
     @override
     def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
-        target = _target(path)
+        target = target_of(path)
         kind, key = target.shown, key_of(target.namespace, target.name)
         with self.live.writing(f"patch {kind}", key, {"patch": f"{kind}/{key}", "ops": list(ops)}):
             return self.server.patch(path, ops, ask=ask)
 
     @override
     def delete(self, path: str, *, uid: str, resource_version: str | None = None) -> None:
-        target = _target(path)
+        target = target_of(path)
         logged = {"delete": f"{target.shown}/{target.name}", "uid": uid}
         if resource_version is not None:
             logged["resourceVersion"] = resource_version
@@ -156,7 +146,7 @@ class _Logged(Connection):
 
     @override
     def create(self, path: str, body: Json) -> Json:
-        target, name = _target(path), body["metadata"]["name"]
+        target, name = target_of(path), body["metadata"]["name"]
         if target.shown == "events":
             return self._create_event(path, target.place, body)
         logged = {"create": f"{target.shown}/{key_of(target.namespace, name)}"}

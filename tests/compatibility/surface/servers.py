@@ -45,7 +45,6 @@ def _servers(now: datetime) -> Iterator[tuple[FlaskClient, FlaskClient]]:
         kind = thing["kind"]
         group = "/api/v1" if kind == "Pod" else "/apis/apps/v1"
         collection = f"{group}/namespaces/default/{kind.lower()}s"
-        server.collections[collection] = kind
         server.put(collection, thing)
     with TemporaryDirectory() as folder:
         token = Path(folder) / "token"
