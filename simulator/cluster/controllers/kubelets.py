@@ -15,14 +15,20 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
-from simulator.cluster.controllers.images import PULL_TIME, NodeImages, failed_pulls
+from simulator.cluster.controllers.images import PULL_TIME, NodeImages, failed_pulls, listed
 from simulator.cluster.controllers.leveltriggered import LevelTriggeredController, varied
 from simulator.cluster.controllers.podfacts import is_ready, phase_of
 from simulator.cluster.controllers.podstatus import (
+    cannot_create,
     cannot_pull,
     created,
+    is_crash_looping,
     is_pull_failing,
+    is_rejected,
+    oom_killed,
     ready,
+    restarted,
+    restarts_of,
     running,
     succeeded,
 )
@@ -53,11 +59,17 @@ RUN_FOR: Final = "sandbox.noderotation.io/run-for"
 """On a Pod: a Go duration from Ready to Succeeded. Without this annotation a Pod runs for ever."""
 STOP_AFTER: Final = "sandbox.noderotation.io/stop-after"
 """On a Pod: a Go duration from its deletion to its end, if its grace period allows that much."""
+OOM_AFTER: Final = "sandbox.noderotation.io/oom-after"
+"""On a Node: a Go duration from Ready to an OOM kill, after each start of a long-running workload Pod."""
+REJECTED_IMAGES: Final = "sandbox.noderotation.io/rejected-images"
+"""On a Node: the comma-separated images from which its runtime cannot create a container."""
 KUBELET: Final = "sandbox.noderotation.io/kubelet"
 """On a Node: with the value ``dead`` its Pods stay as they are."""
 DEAD: Final = "dead"
 _NEVER: Final = "never"
 _WORKLOAD_KINDS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job"})
+_FIRST_BACK_OFF: Final = timedelta(seconds=10)
+_LONGEST_BACK_OFF: Final = timedelta(minutes=5)
 
 
 class Kubelets(LevelTriggeredController):
@@ -88,8 +100,8 @@ class Kubelets(LevelTriggeredController):
     def _move(
         self, pod: Obj, node: Obj, timers: dict[tuple[str, str], datetime], now: datetime
     ) -> None:
-        stage = _stage(pod)
-        if stage is None or (stage == "run" and is_pull_failing(pod) and failed_pulls(pod, node)):
+        stage = _stage(pod, node)
+        if stage is None or (stage == "run" and self._still_fails(pod, node)):
             return
         key = (uid_of(pod), stage)
         due = self._timers.get(key)
@@ -106,6 +118,15 @@ class Kubelets(LevelTriggeredController):
             return
         self._advance(pod, node, stage, now)
 
+    def _still_fails(self, pod: Obj, node: Obj) -> bool:
+        """Return whether the Pod reports a failure to start, and another try would end in the same way."""
+        if self._failed_pulls(pod, node):
+            return is_pull_failing(pod)
+        return is_rejected(pod) and bool(_rejected_containers(pod, node))
+
+    def _failed_pulls(self, pod: Obj, node: Obj) -> dict[str, str]:
+        return failed_pulls(pod, node, self._images.cached_on(node))
+
     def _span(self, pod: Obj, node: Obj, stage: str) -> timedelta | None:
         """Return how long a stage takes, None for ever."""
         annotations = annotations_of(pod)
@@ -117,8 +138,10 @@ class Kubelets(LevelTriggeredController):
         if stage == "ready":
             after = _ready_after(pod, node) or "0s"
             return None if after == _NEVER else _duration(after)
+        if stage in {"crash", "restart"}:
+            return _crash_loop_span(pod, node, stage)
         pulls = self._images.count_absent(pod, node) if stage == "run" else 0
-        pulling = pulls * _duration(annotations_of(node)[PULL_TIME]) if pulls else timedelta(0)
+        pulling = pulls * _duration(annotations_of(node).get(PULL_TIME, "0s"))
         return self._varied(self._pace.pod_start) / 2 + pulling
 
     def _varied(self, span: timedelta) -> timedelta:
@@ -129,34 +152,60 @@ class Kubelets(LevelTriggeredController):
         if stage == "stop":
             self.store.delete(*where, uid=uid_of(pod), grace_seconds=0)
             return
-        waits = _ready_after(pod, node) is not None
-        failed = failed_pulls(pod, node) if stage == "run" else {}
-        if stage == "run":
-            self._images.pull(pod, node)
+        is_ready_at_once = _ready_after(pod, node) is None
 
         def moved(it: Obj) -> None:
             if stage == "create":
                 created(it, node, now)
-            elif failed:
-                cannot_pull(it, failed)
             elif stage == "run":
-                running(it, now, is_ready=not waits)
+                self._run(it, node, now, is_ready=is_ready_at_once)
             elif stage == "finish":
                 succeeded(it, now)
+            elif stage == "crash":
+                oom_killed(it, now)
+            elif stage == "restart":
+                restarted(it, now, is_ready=is_ready_at_once)
             else:
                 ready(it, now)
 
         self.store.modify(*where, moved, "status")
 
+    def _run(self, pod: Obj, node: Obj, now: datetime, *, is_ready: bool) -> None:
+        """Pull the Pod's images and start its containers, or report why that fails."""
+        self._images.pull(pod, node)
+        if failed := self._failed_pulls(pod, node):
+            cannot_pull(pod, failed)
+        elif rejected := _rejected_containers(pod, node):
+            cannot_create(pod, rejected)
+        else:
+            running(pod, now, is_ready=is_ready)
+
+
+def _rejected_containers(pod: Obj, node: Obj) -> list[str]:
+    rejected = listed(node, REJECTED_IMAGES)
+    return [one["name"] for one in pod["spec"]["containers"] if one.get("image") in rejected]
+
+
+def _crash_loop_span(pod: Obj, node: Obj, stage: str) -> timedelta:
+    """Return the time until the next crash, or the back-off, which doubles with each restart."""
+    if stage == "crash":
+        return _duration(annotations_of(node)[OOM_AFTER])
+    doublings = min(restarts_of(pod), 5)
+    return min(_FIRST_BACK_OFF * (1 << doublings), _LONGEST_BACK_OFF)
+
+
+def _is_of_workload(pod: Obj) -> bool:
+    owners = metadata_of(pod).get("ownerReferences") or ()
+    return any(owner["kind"] in _WORKLOAD_KINDS for owner in owners)
+
 
 def _ready_after(pod: Obj, node: Obj) -> str | None:
     """Return how long the Pod takes from Running to Ready on the Node, or None if it is Ready at once."""
-    owners = {owner["kind"] for owner in metadata_of(pod).get("ownerReferences") or ()}
-    of_node = annotations_of(node).get(READY_AFTER) if owners & _WORKLOAD_KINDS else None
+    of_node = annotations_of(node).get(READY_AFTER) if _is_of_workload(pod) else None
     return of_node or annotations_of(pod).get(READY_AFTER)
 
 
-def _stage(pod: Obj) -> str | None:
+def _stage(pod: Obj, node: Obj) -> str | None:
     """Return what comes next for a Pod, None when it stays as it is."""
     if is_terminating(pod):
         return "stop"
@@ -165,8 +214,16 @@ def _stage(pod: Obj) -> str | None:
     if phase_of(pod) == "Pending":
         return "run" if (pod.get("status") or {}).get("podIP") else "create"
     if not is_ready(pod):
-        return "ready"
-    return "finish" if RUN_FOR in annotations_of(pod) else None
+        return "restart" if is_crash_looping(pod) else "ready"
+    return _end_of_ready_pod(pod, node)
+
+
+def _end_of_ready_pod(pod: Obj, node: Obj) -> str | None:
+    if RUN_FOR in annotations_of(pod):
+        return "finish"
+    if OOM_AFTER in annotations_of(node) and _is_of_workload(pod):
+        return "crash"
+    return None
 
 
 def _duration(text: str) -> timedelta:

@@ -6,6 +6,7 @@ Owns the shapes. Seen in KWOK v0.8.0 ``kustomize/stage/pod/general/pod-create.ya
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 from uuid import UUID
@@ -17,7 +18,9 @@ from simulator.cluster.store.identity import stamp
 if TYPE_CHECKING:
     from simulator.cluster.objects import Obj
 
+_CRASH_LOOP: Final = "CrashLoopBackOff"
 _BACK_OFF: Final = "ImagePullBackOff"
+_NOT_CREATED: Final = "CreateContainerError"
 _NO_ADDRESS: Final = "127.0.0.1"
 
 
@@ -42,18 +45,45 @@ def created(pod: Obj, node: Obj, now: datetime) -> None:
     )
 
 
-def cannot_pull(pod: Obj, images: dict[str, str]) -> None:
-    """Let the containers that ``images`` names wait for an image that the registry does not have."""
+def cannot_pull(pod: Obj, messages: dict[str, str]) -> None:
+    """Let the containers that ``messages`` names wait for an image that cannot be pulled."""
     for one in pod["status"]["containerStatuses"]:
-        if image := images.get(one["name"]):
-            message = f'Back-off pulling image "{image}": ErrImagePull: {image}: not found'
+        if message := messages.get(one["name"]):
             one["state"] = {"waiting": {"reason": _BACK_OFF, "message": message}}
+
+
+def cannot_create(pod: Obj, containers: Collection[str]) -> None:
+    """Let the runtime reject these containers."""
+    message = "failed to create containerd container: operation not supported"
+    for one in pod["status"]["containerStatuses"]:
+        if one["name"] in containers:
+            one["state"] = {"waiting": {"reason": _NOT_CREATED, "message": message}}
 
 
 def is_pull_failing(pod: Obj) -> bool:
     """Return whether a container of the Pod reports a failed pull."""
+    return _is_waiting_for(pod, _BACK_OFF)
+
+
+def is_rejected(pod: Obj) -> bool:
+    """Return whether a container of the Pod reports that the runtime has rejected it."""
+    return _is_waiting_for(pod, _NOT_CREATED)
+
+
+def is_crash_looping(pod: Obj) -> bool:
+    """Return whether a container of the Pod has crashed, and waits for its restart."""
+    return _is_waiting_for(pod, _CRASH_LOOP)
+
+
+def restarts_of(pod: Obj) -> int:
+    """Return the highest restart count of the Pod's containers."""
+    statuses = pod["status"].get("containerStatuses") or ()
+    return max((one["restartCount"] for one in statuses), default=0)
+
+
+def _is_waiting_for(pod: Obj, reason: str) -> bool:
     states = (one.get("state") or {} for one in pod["status"].get("containerStatuses") or ())
-    return any(state.get("waiting", {}).get("reason") == _BACK_OFF for state in states)
+    return any(state.get("waiting", {}).get("reason") == reason for state in states)
 
 
 def running(pod: Obj, now: datetime, *, is_ready: bool) -> None:
@@ -77,6 +107,40 @@ def ready(pod: Obj, now: datetime) -> None:
     _set_readiness(pod, now, is_ready=True)
     for one in pod["status"].get("containerStatuses") or []:
         one["ready"] = True
+
+
+def unready(pod: Obj, now: datetime) -> None:
+    """Let a running Pod fail its readiness probe."""
+    _set_readiness(pod, now, is_ready=False)
+    for one in pod["status"].get("containerStatuses") or []:
+        one["ready"] = False
+
+
+def oom_killed(pod: Obj, now: datetime) -> None:
+    """Let the kernel kill a running Pod's containers, which then wait for their restart."""
+    _set_readiness(pod, now, is_ready=False)
+    for one in pod["status"]["containerStatuses"]:
+        started = one["state"]["running"]["startedAt"]
+        times = {"startedAt": started, "finishedAt": stamp(now)}
+        message = f"back-off restarting failed container={one['name']}"
+        one.update(
+            ready=False,
+            started=False,
+            state={"waiting": {"reason": _CRASH_LOOP, "message": message}},
+            lastState={"terminated": {"exitCode": 137, "reason": "OOMKilled", **times}},
+        )
+
+
+def restarted(pod: Obj, now: datetime, *, is_ready: bool) -> None:
+    """Let a Pod's crashed containers run again, ready or not."""
+    _set_readiness(pod, now, is_ready=is_ready)
+    for one in pod["status"]["containerStatuses"]:
+        one.update(
+            ready=is_ready,
+            started=True,
+            restartCount=one["restartCount"] + 1,
+            state={"running": {"startedAt": stamp(now)}},
+        )
 
 
 def succeeded(pod: Obj, now: datetime) -> None:

@@ -103,9 +103,9 @@ class Simulation:
         snapshot = self._snapshot_for(pod)
         fitting = Fitting(pod, snapshot)
         for machine in self._machines:
-            if self._is_closed_to is not None and self._is_closed_to(machine, pod):
+            if fitting.refusals(snapshot.places[machine.name]):
                 continue
-            if not fitting.refusals(snapshot.places[machine.name]):
+            if self._is_closed_to is None or not self._is_closed_to(machine, pod):
                 self._snapshot.put(pod, machine.name)
                 plan.placed.setdefault(machine.provider_id, []).append(pod)
                 return True

@@ -4,7 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import DEAD, KUBELET, READY_AFTER, STOP_AFTER
+from simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
+from simulator.cluster.controllers.kubelets import (
+    DEAD,
+    KUBELET,
+    OOM_AFTER,
+    READY_AFTER,
+    REJECTED_IMAGES,
+    STOP_AFTER,
+)
 from simulator.cluster.objects import Obj
 from simulator.cluster.store.kinds import NODES, PODS
 from tests.simulator.cluster.controllers.worlds import World, at
@@ -154,3 +162,66 @@ def test_a_finished_pod_stays_as_it_is() -> None:
     )
     world.run(10)
     assert world.status(PODS, "p")["phase"] == "Failed"
+
+
+IMAGE = "registry.example.com/web:1"
+
+
+def annotate_node(world: World, name: str, annotations: Obj) -> None:
+    world.change(NODES, name, lambda it: it["metadata"].update(annotations=annotations))
+
+
+def start(world: World, name: str, node: str, **container: str) -> Obj:
+    """Start a Pod on a Node, and return the state of its container."""
+    world.pod(name, nodeName=node, containers=[{"name": "c", "image": IMAGE, **container}])
+    world.run(10)
+    state: Obj = world.status(PODS, name)["containerStatuses"][0]["state"]
+    return state
+
+
+@pytest.mark.parametrize(
+    ("fault", "error"),
+    [
+        ({MISSING_IMAGES: IMAGE}, "not found"),
+        ({UNREACHABLE_REGISTRIES: "registry.example.com"}, "i/o timeout"),
+    ],
+)
+def test_a_node_needs_no_registry_for_an_image_that_it_has_pulled(fault: Obj, error: str) -> None:
+    world = one_node()
+    world.node("new")
+    start(world, "first", "n")
+    for node in ("n", "new"):
+        annotate_node(world, node, fault)
+    assert "running" in start(world, "cached", "n")
+    assert start(world, "always", "n", imagePullPolicy="Always")["waiting"]["message"].endswith(
+        error
+    )
+    assert start(world, "absent", "new")["waiting"]["message"].endswith(error)
+    annotate_node(world, "new", {})
+    world.run(10)
+    assert conditions(world, "absent")["Ready"][0] == "True"
+
+
+def test_a_runtime_rejects_only_the_listed_images() -> None:
+    world = one_node()
+    annotate_node(world, "n", {REJECTED_IMAGES: IMAGE})
+    assert start(world, "p", "n")["waiting"]["reason"] == "CreateContainerError"
+    assert "running" in start(world, "q", "n", image="other:1")
+    assert world.next_due() is None
+
+
+def test_an_oom_killed_container_restarts_after_a_back_off_that_doubles() -> None:
+    world = one_node()
+    annotate_node(world, "n", {OOM_AFTER: "60s"})
+    world.stateful_set(1)
+    world.run(65)
+    (crashed,) = world.status(PODS, "db-0")["containerStatuses"]
+    assert crashed["state"]["waiting"]["reason"] == "CrashLoopBackOff"
+    assert conditions(world, "db-0")["Ready"] == ("False", at(64))
+    world.run(100)
+    (running,) = world.status(PODS, "db-0")["containerStatuses"]
+    assert (running["restartCount"], running["lastState"]["terminated"]["reason"]) == (
+        2,
+        "OOMKilled",
+    )
+    assert conditions(world, "db-0")["Ready"] == ("True", at(64 + 10 + 60 + 20))
