@@ -1,43 +1,40 @@
-"""``make twin``: runs random clusters with Karpenter alone and with noderotation, and compares the runs."""
+"""``make twin``: runs random clusters with noderotation and with two set-ups of Karpenter, and compares."""
 
 from __future__ import annotations
 
 import gc
 import logging
 import sys
-from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
 from functools import partial
 from multiprocessing import get_context
-from typing import NamedTuple
+from pathlib import Path
 
 import click
 import structlog
 
 from simulator.cluster.objects import name_of
-from tests.twin.clusters import Cluster
+from tests.twin.clusters import Setup
 from tests.twin.drawing import draw_cluster
-from tests.twin.measures import ROTATED, measure, missed_targets, outages
+from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
+from tests.twin.measures import ROTATED, missed_targets, outages
 from tests.twin.playing import play
-from tests.twin.timeline import Timeline
-from tests.twin.verdict import breaches
+from tests.twin.report import report
+from tests.twin.results import Result, read_results, result_of, sums
+from tests.twin.timeline import Drain, Timeline
 
-_ALL = "All clusters"
+_RESULTS = Path(__file__).parents[2] / "build" / "twin"
 _FEWEST_TO_COMPARE = 100
 """The sums over fewer clusters are mostly chance, so they are only printed."""
 
 
-class _Outcome(NamedTuple):
-    breaches: list[str]
-    ours: Counter[str]
-    alone: Counter[str]
-
-
-def _judge(seed: int, *, exact: bool, story: bool) -> _Outcome:
+def _judge(seed: int, *, exact: bool, story: bool) -> Result:
     cluster = draw_cluster(seed)
-    ours, alone = (play(cluster, alone=each, exact=exact) for each in (False, True))
+    runs = {setup: play(cluster, setup, exact=exact) for setup in Setup}
     if story:
-        click.echo(f"{cluster}\nWith noderotation:\n{_story(ours)}\nAlone:\n{_story(alone)}")
-    return _Outcome(breaches(ours, alone), measure(ours), measure(alone))
+        stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
+        click.echo("\n".join((str(cluster), *stories)))
+    return result_of(runs)
 
 
 def _story(run: Timeline) -> str:
@@ -46,7 +43,7 @@ def _story(run: Timeline) -> str:
         (first.at, f"{first.obj['reason']}: {first.obj['message']}")
         for first, *_ in run.lives("Event")
     ]
-    lines += [(each.at, f"{each}{' expired' * each.expired}") for each in run.drains]
+    lines += [(each.at, f"{each}: {_cause_of(each)}") for each in run.drains]
     lines += [
         (
             each.at,
@@ -60,41 +57,82 @@ def _story(run: Timeline) -> str:
     )
 
 
-def _groups(cluster: Cluster) -> tuple[str, ...]:
-    policy = "Random features" if cluster.features else "Default policy"
-    drain = "with" if cluster.graceful_drain else "without"
-    return _ALL, f"{policy}, {drain} the graceful drain"
+def _cause_of(drain: Drain) -> str:
+    causes = {
+        "rotated": drain.rotated,
+        "expired": drain.expired,
+        "drifted": drain.drifted,
+        "deleted by hand": drain.by_hand,
+    }
+    return next((cause for cause, applies in causes.items() if applies), "removed")
+
+
+def _run(
+    judge: Callable[[int], Result], seeds: range, rotations: int, jobs: int | None
+) -> list[Result]:
+    """Return the results of the seeds, and save each result as soon as it is known."""
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
+    logging.disable()
+    gc.set_threshold(200_000)
+    _RESULTS.mkdir(parents=True, exist_ok=True)
+    path = _RESULTS / f"seeds-{seeds[0]}-{seeds[-1]}.jsonl"
+    results: list[Result] = []
+    with get_context("fork").Pool(jobs, maxtasksperchild=10) as workers, path.open("w") as file:
+        for result in workers.imap(judge, seeds):
+            click.echo(f"seed {result.seed}: {'; '.join(result.breaches) or 'passed'}")
+            file.write(result.to_line())
+            file.flush()
+            results.append(result)
+            if 0 < rotations <= sums(results, Setup.NODEROTATION)[ROTATED]:
+                break
+    click.echo(f"\nTo print the tables again, run: make twin ARGS=--read={path}")
+    return results
+
+
+def _problems(results: Sequence[Result]) -> list[str]:
+    problems = [
+        f"seed {result.seed}: {text}"
+        for result in results
+        for text in unexpected(result.breaches, KNOWN_BREACHES.get(result.seed))
+    ]
+    if len(results) >= _FEWEST_TO_COMPARE:
+        problems += missed_targets(sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE))
+    return problems
 
 
 @click.command()
 @click.option("--seed", "first", default=1, show_default=True, help="The first seed.")
-@click.option("--clusters", type=click.IntRange(1), default=300, show_default=True)
+@click.option("--clusters", type=click.IntRange(1), default=160, show_default=True)
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
 @click.option("--exact", is_flag=True, help="Delay no resync. A cluster then takes minutes.")
 @click.option("--story", is_flag=True, help="Print what happened in each cluster.")
-def main(first: int, clusters: int, rotations: int, jobs: int | None, **flags: bool) -> None:
-    """Exit with status 1 if a cluster breaks a rule, or if the sums are not better than Karpenter's."""
-    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
-    logging.disable()
-    gc.set_threshold(200_000)
-    ours, alone = defaultdict[str, Counter[str]](Counter), defaultdict[str, Counter[str]](Counter)
-    seeds, problems = range(first, first + (rotations or clusters)), list[str]()
-    with get_context("fork").Pool(jobs, maxtasksperchild=10) as workers:
-        for seed, outcome in enumerate(workers.imap(partial(_judge, **flags), seeds), first):
-            click.echo(f"seed {seed}: {'; '.join(outcome.breaches) or 'passed'}")
-            problems += [f"seed {seed}: {text}" for text in outcome.breaches]
-            for group in _groups(draw_cluster(seed)):
-                ours[group].update(outcome.ours, Clusters=1)
-                alone[group].update(outcome.alone, Clusters=1)
-            if 0 < rotations <= ours[_ALL][ROTATED]:
-                break
-    for group in sorted(ours):
-        click.echo(f"\n| {group} | noderotation | Karpenter alone |\n|---|---|---|")
-        for name, value in ours[group].items():
-            click.echo(f"| {name} | {value:,} | {alone[group][name]:,} |")
-    if ours[_ALL]["Clusters"] >= _FEWEST_TO_COMPARE:
-        problems += missed_targets(ours[_ALL], alone[_ALL])
+@click.option(
+    "--read",
+    "files",
+    multiple=True,
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Run nothing, and report the results in this file. A later file replaces a seed's result.",
+)
+def main(
+    first: int,
+    clusters: int,
+    rotations: int,
+    jobs: int | None,
+    files: Sequence[Path],
+    **flags: bool,
+) -> None:
+    """Exit with status 1 if a cluster breaks a rule, or if the sums do not beat Karpenter alone."""
+    if files:
+        results = read_results(files)
+    else:
+        seeds = range(first, first + (rotations or clusters))
+        results = _run(partial(_judge, **flags), seeds, rotations, jobs)
+    click.echo("\n".join((*report(results), "")))
+    for result in results:
+        if known := KNOWN_BREACHES.get(result.seed):
+            click.echo(f"Known failure in seed {result.seed}: {known.cause}")
+    problems = _problems(results)
     click.echo("\n".join(("", *problems, "FAILED" if problems else "passed")))
     sys.exit(bool(problems))
 

@@ -6,16 +6,19 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial
 
+from simulator.cluster.controllers.images import listed
 from simulator.cluster.controllers.kubelets import RUN_FOR
 from simulator.cluster.objects import is_terminating, labels_of, name_of, namespace_of
 from simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
-from tests.twin.clusters import DAY, MONDAY, POOL, go
+from tests.twin.administrator import Administrator, Fault
+from tests.twin.clusters import DAY, MONDAY, go
 from tests.twin.timeline import LASTING, NEEDS
 
 LARGE, SMALL = "2500m", "400m"
 """CPU requests. A node has capacity for one large Pod and three small ones."""
+REGISTRY = "registry.example.com"
 Action = Callable[[], object]
 
 
@@ -23,11 +26,19 @@ def annotated(key: str, value: str | None) -> Object:
     return {"metadata": {"annotations": {key: value}}}
 
 
+def image_of(workload: str) -> str:
+    """Return a workload's image. It has a tag, so a node that has pulled it needs no registry."""
+    return f"{REGISTRY}/{workload}:1"
+
+
 class App:
     """One workload, in a namespace of its own."""
 
-    def __init__(self, stage: EmbeddedStage, name: str) -> None:
-        self.name, self.api, self.now = name, stage.api, stage.now
+    def __init__(
+        self, stage: EmbeddedStage, administrator: Administrator, name: str, pool: str
+    ) -> None:
+        self.name, self.pool, self.administrator = name, pool, administrator
+        self.api, self.now = stage.api, stage.now
         self._cluster = stage.cluster
         self.api.apply_objects(
             {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
@@ -50,12 +61,20 @@ class App:
     def template(
         self, cpu: str = LARGE, annotations: Mapping[str, str] | None = None, **spec: object
     ) -> Object:
-        """Return a Pod template. The image has the name of the workload."""
-        container = {"name": "main", "image": self.name, "resources": {"requests": {"cpu": cpu}}}
+        """Return a Pod template for the workload's NodePool."""
+        container = {
+            "name": "main",
+            "image": image_of(self.name),
+            "resources": {"requests": {"cpu": cpu}},
+        }
         return {
             "metadata": {"labels": {"app": self.name}, "annotations": dict(annotations or {})},
-            "spec": {"nodeSelector": {"pool": POOL}, "containers": [container], **spec},
+            "spec": {"nodeSelector": {"pool": self.pool}, "containers": [container], **spec},
         }
+
+    def new_version(self) -> Object:
+        """Return a patch for a template, which differs from all earlier ones."""
+        return annotated("example.com/version", self.now().isoformat())
 
     def task(self, runs: timedelta, cpu: str = SMALL, *, protected: bool = False) -> Object:
         """Return the template of a Pod that runs to completion."""
@@ -99,6 +118,31 @@ class App:
             self.api.patch(
                 thing["kind"], name_of(thing), annotated(key, value), namespace_of(thing)
             )
+
+    def mark_nodes(self, key: str, value: str) -> Action:
+        """Add a value to a list in an annotation of all present and future Nodes. Return what undoes that."""
+
+        def mark(node: Object, *, is_listed: bool = True) -> None:
+            values = listed(self.api.find_one("Node", name_of(node)) or node, key) - {value}
+            if is_listed:
+                values.add(value)
+            self.annotate(node, key, ",".join(sorted(values)) or None)
+
+        def undo() -> None:
+            end_watch()
+            for node in self.api.find("Node"):
+                mark(node, is_listed=False)
+
+        end_watch = self.watch("Node", "ADDED", mark)
+        for node in self.api.find("Node"):
+            mark(node)
+        return undo
+
+    def needs_repair(
+        self, hits: Callable[[Object], bool], takes: timedelta, repair: Action
+    ) -> None:
+        """Let the administrator repair a fault, once it has been noticed. See :class:`Fault`."""
+        self.administrator.expect(Fault(self.pool, hits, takes, repair))
 
     def after(self, span: timedelta, action: Action) -> None:
         def act() -> None:

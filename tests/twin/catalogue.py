@@ -1,30 +1,32 @@
-"""The workloads and incidents of ordinary clusters, one function for each.
+"""The workloads of ordinary clusters, one function for each.
 
 ``@entry`` lists the values from which a seed draws each parameter. No entry knows whether noderotation is
-installed. An administrator repairs a fault a fixed time after its first victim, in both runs.
+installed. ``repair`` is the time that the administrator needs for a fault after noticing it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from copy import deepcopy
 from datetime import timedelta
+from functools import partial
 from typing import NamedTuple, TypeVar
 
 from simulator.cluster.controllers.autoscalers import LOAD
 from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
-from simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
+from simulator.cluster.controllers.podstatus import is_pull_failing, unready
 from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.scenarios.load_balancers import service
 from tests.scenarios.stage import Object
-from tests.twin.apps import LARGE, SMALL, App, annotated
-from tests.twin.clusters import DAY, HOUR, MINUTE, POOL, go
-from tests.twin.timeline import DO_NOT_DISRUPT, is_service, node_of
+from tests.twin.apps import LARGE, SMALL, App, annotated, image_of
+from tests.twin.clusters import DAY, HOUR, MINUTE, go
+from tests.twin.timeline import DO_NOT_DISRUPT, is_service, is_serving, node_of
 
 _Situation = TypeVar("_Situation", bound=Callable[..., None])
 _EITHER = (False, True)
 _SIZES = (LARGE, SMALL)
-_REPAIRS = (2 * HOUR, 12 * HOUR, 4 * DAY)
+REPAIRS = (2 * HOUR, 12 * HOUR, 4 * DAY)
 
 
 class Entry(NamedTuple):
@@ -36,8 +38,10 @@ PLAIN: list[Entry] = []
 """Healthy services, which every cluster has."""
 AWKWARD: list[Entry] = []
 """Workloads that make a drain difficult."""
-INCIDENTS: list[Entry] = []
-"""What happens to the NodePool as a whole."""
+FILLING: list[Entry] = []
+"""Healthy services that fill the nodes of a large cluster."""
+BROKEN: list[Entry] = []
+"""Pods that are always broken, and that nobody repairs. Every large cluster has a few."""
 
 
 def entry(group: list[Entry], **choices: Sequence[object]) -> Callable[[_Situation], _Situation]:
@@ -73,6 +77,20 @@ def balanced(app: App, replicas: int = 2, cpu: str = LARGE, traffic: str = "Loca
     """A Deployment behind a load balancer whose targets are the nodes."""
     app.deploy(replicas, app.template(cpu))
     app.create("v1", "Service", service(app.name, traffic, app=app.name)["spec"])
+
+
+@entry(
+    FILLING,
+    replicas=(1, 1, 2, 3, 4),
+    cpu=("900m", "1200m", "1800m"),
+    kind=("Deployment", "Deployment", "Deployment", "StatefulSet"),
+    pdb=_EITHER,
+)
+def service_of_a_team(app: App, replicas: int, cpu: str, kind: str, *, pdb: bool) -> None:
+    """Pods of which two to four fill a node. Only several replicas have a PDB."""
+    app.deploy(replicas, app.template(cpu), kind)
+    if pdb and replicas > 1:
+        app.budget(maxUnavailable=1)
 
 
 @entry(AWKWARD, members=(2, 3))
@@ -165,35 +183,88 @@ def pinned(app: App, cpu: str = LARGE, *, quota: bool = False) -> None:
     app.declare(lasting=True)
 
 
-@entry(AWKWARD, replicas=(1, 2), repair=_REPAIRS)
-def deleted_tag(app: App, repair: timedelta, replicas: int = 1) -> None:
-    """The image is deleted from the registry, so no new Pod starts."""
-    app.deploy(replicas)
+@entry(AWKWARD, replicas=(1, 2), cpu=_SIZES, pdb=_EITHER, repair=REPAIRS)
+def deleted_tag(
+    app: App, repair: timedelta, replicas: int = 1, cpu: str = LARGE, *, pdb: bool = False
+) -> None:
+    """The image is deleted from the registry, so a Pod starts only on a node that has pulled it."""
+    app.deploy(replicas, app.template(cpu))
+    if pdb:
+        app.budget(maxUnavailable=1)
+    app.after(HOUR, lambda: _delete_tag(app, app.name, repair))
 
-    def mark(node: Object, *, missing: bool = True) -> None:
-        current = app.api.find_one("Node", name_of(node)) or node
-        others = set(annotations_of(current).get(MISSING_IMAGES, "").split(",")) - {app.name}
-        app.annotate(node, MISSING_IMAGES, ",".join(sorted(others) + [app.name] * missing))
 
-    def delete() -> None:
-        end_watch = app.watch("Node", "ADDED", mark)
-        for node in app.api.find("Node"):
-            mark(node)
+@entry(AWKWARD, repair=REPAIRS)
+def abandoned(app: App, repair: timedelta) -> None:
+    """Two unrelated small apps whose tags are deleted. Nobody uses them, so they have no outages."""
+    for member in "ab":
+        name = f"{app.name}-{member}"
+        template = app.template("100m")
+        template["metadata"]["labels"] = {"app": name, "member": name}
+        template["spec"]["containers"][0]["image"] = image_of(name)
+        app.deploy(1, template)
+        app.after(HOUR, partial(_delete_tag, app, name, repair))
+    app.declare(needs=0)
 
-        def push() -> None:
+
+def _delete_tag(app: App, workload: str, repair: timedelta) -> None:
+    def hits(pod: Object) -> bool:
+        return labels_of(pod).get("app") == workload and is_pull_failing(pod)
+
+    push = app.mark_nodes(MISSING_IMAGES, image_of(workload))
+    app.needs_repair(hits, repair, push)
+
+
+@entry(AWKWARD, cpu=_SIZES, repair=REPAIRS)
+def unrestartable(app: App, repair: timedelta, cpu: str = LARGE) -> None:
+    """A Deployment whose configuration breaks. Its Pod keeps running, but no new Pod becomes Ready."""
+    app.deploy(1, app.template(cpu))
+
+    def hits(pod: Object) -> bool:
+        return namespace_of(pod) == app.name and READY_AFTER in annotations_of(pod)
+
+    def break_configuration() -> None:
+        end_watch = app.watch("Pod", "ADDED", lambda pod: app.annotate(pod, READY_AFTER, "never"))
+
+        def correct() -> None:
             end_watch()
-            for node in app.api.find("Node"):
-                mark(node, missing=False)
+            for pod in app.pods():
+                app.annotate(pod, READY_AFTER, None)
 
-        app.when(lambda pod: namespace_of(pod) == app.name and not node_of(pod), repair, push)
+        app.needs_repair(hits, repair, correct)
 
-    app.after(HOUR, delete)
+    app.after(HOUR, break_configuration)
 
 
+@entry(AWKWARD, replicas=(4, 12))
+def hung_replica(app: App, replicas: int = 12, cpu: str = SMALL) -> None:
+    """One replica under ``maxUnavailable: 1`` hangs after a day. Its replacement would be healthy."""
+    app.deploy(replicas, app.template(cpu))
+    app.budget(maxUnavailable=1)
+
+    def hang() -> None:
+        for pod in [pod for pod in app.pods() if is_serving(pod)][:1]:
+            app.annotate(pod, READY_AFTER, "never")
+            hung = deepcopy(pod)
+            unready(hung, app.now())
+            app.api.patch("Pod", name_of(pod), {"status": hung["status"]}, app.name, "status")
+
+    app.after(DAY, hang)
+
+
+@entry(BROKEN)
 @entry(AWKWARD)
-def crashing(app: App) -> None:
+def stuck_job(app: App) -> None:
+    """A Job whose image has never existed, so that its Pod stays in ImagePullBackOff."""
+    app.mark_nodes(MISSING_IMAGES, image_of(app.name))
+    app.create("batch/v1", "Job", {"template": app.task(HOUR)})
+
+
+@entry(BROKEN, cpu=(SMALL,))
+@entry(AWKWARD)
+def crashing(app: App, cpu: str = LARGE) -> None:
     """A Pod that has restarted 400 times, and is Ready only after hours."""
-    app.deploy(1, app.template(LARGE, {READY_AFTER: "4h"}))
+    app.deploy(1, app.template(cpu, {READY_AFTER: "4h"}))
     app.declare(needs=0)
 
     def count_restarts(_: Object) -> None:
@@ -227,6 +298,12 @@ def daily_job(
 ) -> None:
     """A CronJob that starts at half past the hour."""
     cron_job(app, f"30 {hour} * * *", app.task(runs, protected=guarded))
+
+
+@entry(AWKWARD, guarded=_EITHER)
+def nightly_job(app: App, *, guarded: bool = False) -> None:
+    """A CronJob that runs from 23:30 to 05:30, and so through every window."""
+    cron_job(app, "30 23 * * *", app.task(6 * HOUR, protected=guarded))
 
 
 @entry(AWKWARD, guarded=_EITHER)
@@ -317,7 +394,7 @@ def rescaled(app: App, minute: int, replicas: int) -> None:
 def rollouts(app: App, minute: int, kind: str) -> None:
     """A workload that gets a working new version shortly after 01:00 each night."""
     app.deploy(2, app.template(SMALL), kind)
-    app.daily(HOUR + minute * MINUTE, lambda: app.change(kind, template=_edit(app)))
+    app.daily(HOUR + minute * MINUTE, lambda: app.change(kind, template=app.new_version()))
 
 
 @entry(AWKWARD, paused=_EITHER)
@@ -329,6 +406,7 @@ def unfinished_rollout(app: App, *, paused: bool) -> None:
     app.after(DAY + MINUTE, lambda: app.change("Deployment", paused=paused))
 
 
+@entry(BROKEN, cpu=(SMALL,))
 @entry(AWKWARD, cpu=(SMALL, "64"))
 def never_ready(app: App, cpu: str) -> None:
     """A Pod that is never Ready, or that fits on no node."""
@@ -381,78 +459,3 @@ def local_volume(app: App, cpu: str = LARGE) -> None:
     app.watch("Pod", "MODIFIED", bind)
     app.watch("Node", "DELETED", notice_loss)
     app.deploy(1, app.template(cpu, volumes=volumes), "StatefulSet")
-
-
-@entry(INCIDENTS)
-def new_image(app: App) -> None:
-    """The node class gets a good new image."""
-    app.api.patch("KWOKNodeClass", POOL, {"spec": {"image": app.name}})
-
-
-@entry(INCIDENTS)
-def template_edits(app: App) -> None:
-    """A GitOps tool changes an annotation of the NodePool's template every day."""
-    app.daily(
-        11 * HOUR, lambda: app.api.patch("NodePool", POOL, {"spec": {"template": _edit(app)}})
-    )
-
-
-def _edit(app: App) -> Object:
-    return annotated("example.com/version", app.now().isoformat())
-
-
-@entry(INCIDENTS, repair=_REPAIRS, edits=_EITHER)
-def bad_image(app: App, repair: timedelta, *, edits: bool = False) -> None:
-    """The node class gets an image on which no workload becomes Ready."""
-    new_image(app)
-    fixed = {"spec": {"image": "fixed"}}
-    _break_new_nodes(app, repair, lambda: app.api.patch("KWOKNodeClass", POOL, fixed))
-    if edits:
-        template_edits(app)
-
-
-@entry(INCIDENTS, repair=_REPAIRS)
-def bad_security_group(app: App, repair: timedelta) -> None:
-    """All nodes drift, and new nodes are broken, although the image and the hashes stay the same."""
-    claims = app.api.find("NodeClaim")
-
-    def set_drift(reason: str | None) -> None:
-        for claim in claims:
-            app.annotate(claim, PROVIDER_DRIFT, reason)
-
-    set_drift("SecurityGroupDrift")
-    _break_new_nodes(app, repair, lambda: set_drift(None))
-
-
-def _break_new_nodes(app: App, repair: timedelta, fix: Callable[[], object]) -> None:
-    """Break each new node, until the administrator fixes the cause and deletes the broken nodes."""
-    good = {claim.get("status", {}).get("providerID") for claim in app.api.find("NodeClaim")}
-    bad: list[str] = []
-
-    def spoil(node: Object) -> None:
-        if node["spec"]["providerID"] not in good:
-            bad.append(name_of(node))
-            app.annotate(node, READY_AFTER, "never")
-
-    def clean_up() -> None:
-        end_watch()
-        fix()
-        for node in bad:
-            app.api.delete("Node", node)
-            for pod in app.api.find("Pod", fieldSelector=f"spec.nodeName={node}"):
-                app.api.delete("Pod", name_of(pod), namespace_of(pod))
-
-    end_watch = app.watch("Node", "ADDED", spoil)
-    app.when(lambda pod: is_service(pod) and node_of(pod) in bad, repair, clean_up)
-
-
-@entry(INCIDENTS, soon=(MINUTE / 4, 3 * MINUTE))
-def interruption(app: App, soon: timedelta) -> None:
-    """The next new node is interrupted shortly after a service has arrived on it."""
-    old = {"", *map(name_of, app.api.find("Node"))}
-
-    def interrupt() -> None:
-        for node in sorted(set(map(name_of, app.api.find("Node"))) - old)[:1]:
-            app.api.delete("Node", node)
-
-    app.when(lambda pod: is_service(pod) and node_of(pod) not in old, soon, interrupt)

@@ -1,10 +1,11 @@
-"""Describes a cluster of the twin test: one NodePool, its maintenance windows, and what happens in it."""
+"""Describes a cluster of the twin test: its NodePools, their maintenance windows, and what happens in it."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from enum import Enum
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -12,11 +13,21 @@ if TYPE_CHECKING:
     from tests.scenarios.stage import Object
     from tests.twin.apps import App
 
-POOL = "twin"
+POOL, SECOND_POOL = "twin", "second"
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
 MONDAY = datetime(2026, 12, 7, tzinfo=UTC)
 """The midnight at which every cluster begins."""
 EVERY_DAY = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+
+
+class Setup(Enum):
+    """What replaces the nodes in one run of a cluster."""
+
+    NODEROTATION = "noderotation"
+    ALONE = "Karpenter alone"
+    """Nodes expire at any hour, and a NodePool disruption budget blocks drift."""
+    TUNED = "Tuned Karpenter"
+    """Nodes never expire. The template is edited once in each lifetime, and drift has the same windows."""
 
 
 class Period(NamedTuple):
@@ -25,16 +36,17 @@ class Period(NamedTuple):
 
 
 class Arrival(NamedTuple):
-    """A situation of the catalogue, and how long after :data:`MONDAY` it begins."""
+    """A situation of the catalogue, how long after :data:`MONDAY` it begins, and in which NodePool."""
 
     name: str
     situation: Callable[[App], None]
     after: timedelta = 14 * HOUR
+    pool: str = POOL
 
 
 @dataclass(frozen=True)
 class Cluster:
-    """Everything that is the same in both runs, and the settings of the run with noderotation."""
+    """Everything that is the same in all runs, and the settings of the run with noderotation."""
 
     arrivals: Sequence[Arrival]
     duration: timedelta = 16 * DAY
@@ -49,6 +61,15 @@ class Cluster:
     graceful_drain: bool = False
     protect_last_replica: bool = False
     seed: int = 0
+
+    @property
+    def pools(self) -> list[str]:
+        """The names of the NodePools. They have the same settings, and one policy selects them all."""
+        return list(dict.fromkeys((POOL, *(arrival.pool for arrival in self.arrivals))))
+
+    @property
+    def failure_threshold(self) -> int:
+        return int(self.features.get("safety", {}).get("failureThreshold", 1))
 
     @property
     def deregistration(self) -> timedelta:

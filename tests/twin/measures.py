@@ -4,34 +4,30 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from datetime import datetime
 
-from simulator.cluster.objects import namespace_of, uid_of
+from simulator.cluster.objects import namespace_of
 from tests.twin.clusters import DAY, HOUR, Period
-from tests.twin.timeline import NEEDS, Timeline, is_serving
+from tests.twin.timeline import NEEDS, Availability, Drain, Timeline
 
 OUTAGE, BY_DAY, KILLED = "Seconds of outage", "Outages in working hours", "Killed Jobs"
 FORCED, REPLACED, EXPIRED = "Forced Pods", "Replaced nodes", "Expired nodes"
-ROTATED = "Rotated nodes"
+ROTATED, BY_HAND = "Rotated nodes", "Nodes deleted by hand"
+BRIEF_OUTAGE = "Seconds in outages under an hour"
+EVICTIONS, NODE_HOURS = "Evictions", "Node-hours"
 
 
 def outages(run: Timeline) -> Iterator[tuple[str, Period]]:
     """Yield each period in which a workload that had been up had fewer Ready Pods than it needs."""
     needs = {app: int(number) for app, number in run.declared(NEEDS).items()}
-    serving: dict[str, set[str]] = defaultdict(set)
-    down: dict[str, datetime] = {}
+    availability = Availability()
     for change in run.changes:
         if change.resource.kind != "Pod" or (app := namespace_of(change.obj)) not in needs:
             continue
-        was_up = len(serving[app]) >= needs[app]
-        serving[app].discard(uid_of(change.obj))
-        if change.type != "DELETED" and is_serving(change.obj):
-            serving[app].add(uid_of(change.obj))
-        if len(serving[app]) < needs[app]:
-            down |= {app: change.at} if was_up else {}
-        elif (since := down.pop(app, change.at)) < change.at:
+        since = availability.note(change, needs[app])
+        if since is not None and since < change.at:
             yield app, Period(since, change.at)
-    yield from ((app, Period(since, run.cluster.end)) for app, since in down.items())
+    for app, since in availability.down_since.items():
+        yield app, Period(since, run.cluster.end)
 
 
 def touches_working_hours(period: Period) -> bool:
@@ -43,6 +39,11 @@ def touches_working_hours(period: Period) -> bool:
     )
 
 
+def _was_replaced(drain: Drain) -> bool:
+    """Return whether the node was drained for any reason but consolidation or an interruption."""
+    return drain.rotated or drain.expired or drain.drifted or drain.by_hand
+
+
 def measure(run: Timeline) -> Counter[str]:
     down = [period for _, period in outages(run)]
     seconds = [(end - start).total_seconds() for start, end in down]
@@ -51,17 +52,31 @@ def measure(run: Timeline) -> Counter[str]:
         {
             OUTAGE: round(sum(seconds)),
             # Faults that wait for an administrator dominate the sum of all outages.
-            "Seconds in outages of less than an hour": round(sum(s for s in seconds if s < 3600)),
+            BRIEF_OUTAGE: round(sum(s for s in seconds if s < 3600)),
             BY_DAY: sum(map(touches_working_hours, down)),
             KILLED: sum(stop.killed for stop in run.stops),
             FORCED: sum(stop.forced for stop in run.stops),
             EXPIRED: sum(drain.expired for drain in run.drains),
             ROTATED: sum(drain.rotated for drain in run.drains),
-            REPLACED: sum(drain.rotated or drain.expired for drain in run.drains),
-            "Evictions": len(run.stops),
-            "Node-hours": round(hours),
+            REPLACED: sum(map(_was_replaced, run.drains)),
+            BY_HAND: sum(drain.by_hand for drain in run.drains),
+            EVICTIONS: len(run.stops),
+            NODE_HOURS: round(hours),
         }
     )
+
+
+def harm_by_workload(run: Timeline) -> dict[str, dict[str, int]]:
+    """Return the seconds of outage, the killed Jobs and the forced Pods of each workload that has any."""
+    harm: dict[str, Counter[str]] = defaultdict(Counter)
+    for app, (start, end) in outages(run):
+        harm[app][OUTAGE] += round((end - start).total_seconds())
+    for stop in run.stops:
+        if stop.killed:
+            harm[stop.app][KILLED] += 1
+        if stop.forced:
+            harm[stop.app][FORCED] += 1
+    return {app: dict(counts) for app, counts in harm.items()}
 
 
 def missed_targets(ours: Counter[str], alone: Counter[str]) -> Iterator[str]:

@@ -1,7 +1,8 @@
-"""Runs a cluster on the embedded cluster, with Karpenter alone or with the real hooks."""
+"""Runs a cluster on the embedded cluster, with the real hooks or with one of two set-ups of Karpenter."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import ExitStack
 from datetime import datetime, timedelta
 from functools import partial
@@ -20,22 +21,30 @@ from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.soak.lanes.direct import DirectStage
-from tests.twin.apps import App
-from tests.twin.clusters import HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, go
-from tests.twin.timeline import Timeline
+from tests.twin import tuned
+from tests.twin.administrator import Administrator
+from tests.twin.apps import App, annotated
+from tests.twin.clusters import HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period, Setup, go
+from tests.twin.timeline import Timeline, time_of
 
 PACE = Pace(register=timedelta(seconds=52), pod_start=timedelta(seconds=15), spread=0)
 """A node is Ready a minute after its NodeClaim was created, and a Pod 15 seconds after it was scheduled."""
 _LONGEST_POLL_DELAY = 10 * MINUTE
 """The longest time without a sync while noderotation may start a rotation or close a node."""
+_AMPLE_WINDOWS = 5
+"""While every node has so many windows ahead, a window in which nothing happens gets only a few syncs."""
 
 
-def play(cluster: Cluster, *, alone: bool = False, exact: bool = False) -> Timeline:
+def play(cluster: Cluster, setup: Setup = Setup.NODEROTATION, *, exact: bool = False) -> Timeline:
     """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
     with _Stage(cluster) as stage, ExitStack() as stack:
         stage.cluster.clock.advance_to(MONDAY)
-        stage.api.apply_objects(*_node_pool(cluster))
-        if not alone:
+        for pool in cluster.pools:
+            stage.api.apply_objects(*_node_pool(cluster, pool, setup))
+        if setup is Setup.TUNED:
+            for moment in tuned.template_edits(cluster):
+                stage.cluster.at(moment, partial(stage.edit_templates, cluster.pools))
+        if setup is Setup.NODEROTATION:
             stage.api.apply_objects(_policy(cluster), installation.controller(stage.hooks_url))
             if cluster.graceful_drain:
                 stack.callback(stage.install_graceful_drain(cluster).die)
@@ -51,7 +60,8 @@ class _Stage(DirectStage):
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(POOL, pace=PACE, seed=cluster.seed)
         self.deleted: set[str] = set()
-        self._windows = cluster.windows
+        self._administrator = Administrator(self, cluster)
+        self._windows, self._lifetime = cluster.windows, cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
         self._delay, self._waits_end = cluster.deregistration, set[datetime]()
@@ -82,16 +92,28 @@ class _Stage(DirectStage):
         return server
 
     def begin(self, arrival: Arrival) -> None:
-        arrival.situation(App(self, arrival.name))
+        arrival.situation(App(self, self._administrator, arrival.name, arrival.pool))
+
+    def edit_templates(self, pools: Sequence[str]) -> None:
+        edit = annotated("example.com/rotated-at", self.now().isoformat())
+        for pool in pools:
+            self.api.patch("NodePool", pool, {"spec": {"template": edit}})
 
     def next_poll(self) -> datetime:
         """Return the time of the next resync or retry. The longer nothing has changed, the later it is."""
         now = self.now()
-        opens = next(window.start for window in self._windows if window.end > now)
+        ahead = [window for window in self._windows if window.end > now]
+        opens = ahead[0].start
         latest = max(now + _LONGEST_POLL_DELAY, opens - self._lead)
+        if self._changed < opens < now and self._has_ample_time(ahead):
+            latest = min(now + 2 * HOUR, ahead[0].end)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
+
+    def _has_ample_time(self, windows: Sequence[Period]) -> bool:
+        oldest = min(map(time_of, self.api.find("NodeClaim")), default=self.now())
+        return sum(window.end < oldest + self._lifetime for window in windows) > _AMPLE_WINDOWS
 
     def _note_change(self, event: StoreEvent) -> None:
         if event.resource.kind != "Event":
@@ -100,17 +122,21 @@ class _Stage(DirectStage):
             self._waits_end.add(event.at + self._delay + timedelta(seconds=1))
 
 
-def _node_pool(cluster: Cluster) -> tuple[Object, Object]:
+def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Object]:
+    if setup is Setup.TUNED:
+        lifetime, drift_budgets = "Never", tuned.drift_budgets(cluster)
+    else:
+        # Without this budget, Karpenter would roll a bad image out to every node, at any hour.
+        lifetime, drift_budgets = go(cluster.lifetime), [{"nodes": "0", "reasons": ["Drifted"]}]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
-    pool = node_pool(POOL, Shape(lifetime=go(cluster.lifetime), grace=grace, allowed=one_type))
+    pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
     pool["spec"]["disruption"] = {
         "consolidationPolicy": cluster.consolidation,
         "consolidateAfter": "5m",
-        # Without the first budget, Karpenter would roll a bad image out to every node, in both runs.
-        "budgets": [{"nodes": "0", "reasons": ["Drifted"]}, {"nodes": "10%"}],
+        "budgets": [*drift_budgets, {"nodes": "10%"}],
     }
-    machines = node_class(POOL)
+    machines = node_class(name)
     machines["spec"]["image"] = "first"
     return machines, pool
 

@@ -8,7 +8,7 @@ from functools import partial
 
 from tests.twin import catalogue
 from tests.twin.apps import LARGE
-from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
+from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster, Setup
 from tests.twin.measures import measure
 from tests.twin.playing import play
 from tests.twin.timeline import Timeline
@@ -30,7 +30,7 @@ def judged(cluster: Cluster) -> Timeline:
     """Return the run with noderotation, which has kept the rules of the twin test."""
     ours = play(cluster)
     # The rules read the other run only to judge a forced Pod.
-    alone = play(cluster, alone=True) if any(stop.forced for stop in ours.stops) else ours
+    alone = play(cluster, Setup.ALONE) if any(stop.forced for stop in ours.stops) else ours
     assert breaches(ours, alone) == []
     return ours
 

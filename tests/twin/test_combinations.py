@@ -11,9 +11,9 @@ from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import is_terminating
 from tests.scenarios.stage import Object
-from tests.twin import catalogue
-from tests.twin.apps import SMALL, App
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
+from tests.twin import catalogue, incidents
+from tests.twin.apps import SMALL, App, image_of
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
 from tests.twin.measures import EXPIRED, FORCED, OUTAGE
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, counts, judged, singles
@@ -25,7 +25,9 @@ PDB = "PodDisruptionBudget"
 
 
 def no_worse(cluster: Cluster, name: str) -> None:
-    (ours,), (alone,) = (counts(play(cluster, alone=each), name) for each in (False, True))
+    (ours,), (alone,) = (
+        counts(play(cluster, each), name) for each in (Setup.NODEROTATION, Setup.ALONE)
+    )
     assert ours <= alone
 
 
@@ -35,7 +37,9 @@ def lost_tag(it: App) -> None:
     it.budget(maxUnavailable=0)
 
     def delete() -> None:
-        end = it.watch("Node", "ADDED", lambda node: it.annotate(node, MISSING_IMAGES, it.name))
+        end = it.watch(
+            "Node", "ADDED", lambda node: it.annotate(node, MISSING_IMAGES, image_of(it.name))
+        )
         it.after(12 * DAY, end)
 
     def push() -> None:
@@ -80,13 +84,13 @@ def test_a_quorum_whose_operator_is_down_loses_only_one_member(pdb: bool) -> Non
 )
 def test_a_bad_image_costs_one_node_although_the_drains_wait(settings: Object) -> None:
     pinned = [Arrival(f"pinned-{n}", catalogue.pinned) for n in range(4)]
-    cluster = Cluster([*pinned, app(catalogue.bad_image, 3 * DAY, repair=NEVER)], 14 * DAY)
+    cluster = Cluster([*pinned, app(incidents.bad_image, 3 * DAY, repair=NEVER)], 14 * DAY)
     assert len(nodes_lost_to_bad_nodes(play(replace(cluster, **settings)))) == 1
 
 
 def test_lasting_blockers_on_every_node_are_rotated_onto_a_good_new_image() -> None:
     pinned = [Arrival(f"pinned-{n}", catalogue.pinned) for n in range(4)]
-    run = judged(Cluster([*pinned, app(catalogue.new_image, 3 * DAY)]))
+    run = judged(Cluster([*pinned, app(incidents.new_image, 3 * DAY)]))
     assert counts(run, EXPIRED, FORCED) == (0, 4)
 
 
@@ -115,7 +119,7 @@ def test_a_pdb_that_never_opens_does_not_hide_a_degraded_quorum() -> None:
 
 
 def test_a_deleted_tag_is_no_evidence_against_a_good_new_image() -> None:
-    tag, image = app(catalogue.deleted_tag, repair=NEVER), app(catalogue.new_image, 3 * DAY)
+    tag, image = app(catalogue.deleted_tag, repair=NEVER), app(incidents.new_image, 3 * DAY)
     assert counts(judged(Cluster([tag, *singles(3), image])), EXPIRED) == (0,)
 
 
@@ -164,7 +168,7 @@ def test_a_stuck_pod_that_a_user_moves_to_an_old_node_still_reveals_the_bad_imag
 
         it.when(lambda pod: is_service(pod) and is_terminating(pod), 14 * MINUTE, rescue)
 
-    bad_image = app(catalogue.bad_image, DAY, repair=NEVER)
+    bad_image = app(incidents.bad_image, DAY, repair=NEVER)
     run = judged(Cluster([app(rescued), *singles(2), bad_image], duration=10 * DAY))
     assert len(nodes_lost_to_bad_nodes(run)) == 1
     assert "only a Pod on another node became Ready" in run.messages("RotationHalted")[0]

@@ -14,7 +14,7 @@ from simulator.cluster.karpenter import names as karpenter
 from simulator.cluster.karpenter.nodepool import template
 from simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
-from tests.twin import catalogue
+from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period
 from tests.twin.measures import EXPIRED, FORCED, KILLED, OUTAGE, ROTATED, outages
@@ -124,13 +124,13 @@ def test_a_deleted_image_tag_is_quoted_and_the_other_nodes_are_rotated() -> None
 def test_a_pod_that_was_restarting_or_slow_is_no_evidence_against_a_new_image(
     situation: Callable[[App], None],
 ) -> None:
-    run = judged(Cluster([app(situation), *singles(2), app(catalogue.new_image, 3 * DAY)]))
+    run = judged(Cluster([app(situation), *singles(2), app(incidents.new_image, 3 * DAY)]))
     assert counts(run, EXPIRED, ROTATED) == (0, 3)
     assert run.messages("RotationHalted") == run.messages("WorkloadNotRecovered") == []
 
 
 def test_a_bad_image_costs_one_healthy_node_although_the_template_changes_daily() -> None:
-    image = app(catalogue.bad_image, DAY, repair=NEVER, edits=True)
+    image = app(incidents.bad_image_and_edits, DAY, repair=NEVER)
     features = {"rotateDrifted": True}
     run = judged(Cluster([*singles(4), image], duration=13 * DAY, features=features))
     assert len({name for name, _ in outages(run)}) == 1
@@ -138,7 +138,7 @@ def test_a_bad_image_costs_one_healthy_node_although_the_template_changes_daily(
 
 
 def test_drift_that_changes_no_hash_gets_a_canary() -> None:
-    group = app(catalogue.bad_security_group, DAY, repair=NEVER)
+    group = app(incidents.bad_security_group, DAY, repair=NEVER)
     features = {"rotateDrifted": True, **FOUR_LANES}
     run = judged(Cluster([*singles(4), group], duration=6 * DAY, features=features))
     assert len(nodes_lost_to_bad_nodes(run)) == 1
@@ -153,8 +153,8 @@ def test_a_halt_outlasts_a_new_hash_version(monkeypatch: pytest.MonkeyPatch) -> 
             it.annotate(each, karpenter.HASH_VERSION, "v4")
             it.annotate(each, karpenter.HASH, template.hash_of(pool))
 
-    incidents = [app(catalogue.bad_image, DAY, repair=NEVER), app(upgrade_karpenter, 10 * DAY)]
-    run = judged(Cluster([*singles(3), *incidents], duration=14 * DAY))
+    events = [app(incidents.bad_image, DAY, repair=NEVER), app(upgrade_karpenter, 10 * DAY)]
+    run = judged(Cluster([*singles(3), *events], duration=14 * DAY))
     assert counts(run, ROTATED) == (1,)
     assert run.is_halted(run.cluster.end)
 
@@ -237,14 +237,14 @@ def test_statefulsets_that_share_the_label_app_are_moved_one_at_a_time() -> None
 @pytest.mark.parametrize(
     "arrival",
     [
-        app(catalogue.interruption, DAY, soon=MINUTE / 4),
+        app(incidents.interruption, DAY, soon=MINUTE / 4),
         app(catalogue.rescaled, 8 * DAY, minute=3, replicas=0),
         app(catalogue.rescaled, 8 * DAY, minute=3, replicas=3),
         app(catalogue.never_ready, cpu=SMALL),
         app(catalogue.never_ready, cpu="64"),
         app(catalogue.unfinished_rollout, paused=True),
         app(catalogue.runner, pdb=True),
-        app(catalogue.template_edits),
+        app(incidents.template_edits),
     ],
     ids=lambda arrival: arrival.name,
 )

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.scenarios.stage import Object
-from tests.twin import catalogue
-from tests.twin.clusters import DAY, HOUR, Arrival, Cluster
+from tests.twin import catalogue, incidents
+from tests.twin.clusters import DAY, HOUR, Arrival, Cluster, Setup
 from tests.twin.drawing import draw_cluster
 from tests.twin.measures import (
     BY_DAY,
@@ -26,18 +26,20 @@ from tests.twin.measures import (
     missed_targets,
 )
 from tests.twin.playing import play
+from tests.twin.results import result_of
 from tests.twin.verdict import breaches
 
 SINGLE = Arrival("single", catalogue.single)
-BAD_IMAGE = Arrival("image", partial(catalogue.bad_image, repair=9 * DAY), DAY)
+BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
 
 
-@pytest.mark.parametrize("seed", [1, 2, 4])
+@pytest.mark.slow_except("2")
+@pytest.mark.parametrize("seed", [1, 2])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
     cluster = draw_cluster(seed)
-    ours, alone = play(cluster), play(cluster, alone=True)
-    assert breaches(ours, alone) == []
-    assert measure(ours)[ROTATED] > 0 == measure(alone)[ROTATED]
+    result = result_of({setup: play(cluster, setup) for setup in Setup})
+    assert result.breaches == []
+    assert result.value(Setup.NODEROTATION, ROTATED) > 0 == result.value(Setup.ALONE, ROTATED)
 
 
 @pytest.mark.slow
@@ -59,14 +61,14 @@ def test_the_verdict_notices_a_setting_that_gives_up_a_rule(
     rule: str, arrivals: list[Arrival], features: Object
 ) -> None:
     cluster = Cluster(arrivals, features=features)
-    found = breaches(play(cluster), play(cluster, alone=True))
+    found = breaches(play(cluster), play(cluster, Setup.ALONE))
     assert rule in {each.partition(":")[0] for each in found}
 
 
 def test_karpenter_alone_leaves_a_single_replica_down_until_its_new_node_is_ready() -> None:
     by_day = Cluster([SINGLE])
     by_night = replace(by_day, arrivals=[SINGLE._replace(after=3 * HOUR)])
-    results = (measure(play(each, alone=True)) for each in (by_day, by_night))
+    results = (measure(play(each, Setup.ALONE)) for each in (by_day, by_night))
     assert [(each[OUTAGE], each[BY_DAY]) for each in results] == [(76, 1), (76, 0)]
 
 

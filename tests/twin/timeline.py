@@ -13,8 +13,9 @@ from operator import attrgetter
 
 from typing_extensions import override
 
-from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.controllers.kubelets import READY_AFTER
+from simulator.cluster.controllers.conditions import condition_of, is_true
+from simulator.cluster.controllers.images import listed
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
 from simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -26,13 +27,36 @@ from simulator.cluster.objects import (
     uid_of,
 )
 from simulator.cluster.store.storage import StoreEvent
-from tests.twin.clusters import Cluster
+from tests.twin.clusters import POOL, Cluster
 
 NEEDS = "example.com/needs"
 """On a Namespace: its workload is down while it has fewer Ready Pods than this."""
 LASTING = "example.com/lasting"
 """On a Namespace: its workload's Pods can never be evicted."""
+BY_HAND = "example.com/deleted-by-hand"
+"""On a NodeClaim: the administrator has deleted it."""
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+
+
+def pool_of(node_or_claim: Obj) -> str:
+    return labels_of(node_or_claim)["karpenter.sh/nodepool"]
+
+
+def is_halted(pool: Obj, cluster: Cluster) -> bool:
+    record = json.loads(annotations_of(pool).get("noderotation.io/verification-failed", "{}"))
+    return bool(record.get("count", 0) >= cluster.failure_threshold)
+
+
+def is_bad(node: Obj) -> bool:
+    """Return whether the Node breaks some workloads or all."""
+    return not {READY_AFTER, OOM_AFTER, REJECTED_IMAGES}.isdisjoint(annotations_of(node))
+
+
+def breaks(node: Obj, pod: Obj) -> bool:
+    """Return whether a service's Pod fails on the Node, at once or later."""
+    if REJECTED_IMAGES in annotations_of(node):
+        return pod["spec"]["containers"][0]["image"] in listed(node, REJECTED_IMAGES)
+    return is_bad(node)
 
 
 def node_of(pod: Obj) -> str:
@@ -65,6 +89,28 @@ def is_protected(pod: Obj, at: datetime) -> bool:
     return at < datetime.fromisoformat(started) + timedelta(seconds=int(value.removesuffix("s")))
 
 
+class Availability:
+    """Follows which workloads are down. A workload that has never been up is not down."""
+
+    def __init__(self) -> None:
+        self.down_since: dict[str, datetime] = {}
+        self._serving: dict[str, set[str]] = defaultdict(set)
+
+    def note(self, change: StoreEvent, needs: int) -> datetime | None:
+        """Take in a change of a Pod. If it ends an outage, return when that outage began."""
+        app = namespace_of(change.obj)
+        serving = self._serving[app]
+        was_up = len(serving) >= needs
+        serving.discard(uid_of(change.obj))
+        if change.type != "DELETED" and is_serving(change.obj):
+            serving.add(uid_of(change.obj))
+        if len(serving) >= needs:
+            return self.down_since.pop(app, None)
+        if was_up:
+            self.down_since[app] = change.at
+        return None
+
+
 class Life(list[StoreEvent]):
     """All versions of one object."""
 
@@ -90,8 +136,24 @@ class Drain:
     """Whether noderotation deleted the NodeClaim, other than as the unused successor of a rollback."""
 
     @property
+    def pool(self) -> str:
+        return pool_of(self.claim[0].obj)
+
+    @property
     def expired(self) -> bool:
-        return not self.rotated and self.at >= self.deadline
+        if self.rotated or self.claim[0].obj["spec"]["expireAfter"] == "Never":
+            return False
+        return self.at >= self.deadline
+
+    @property
+    def drifted(self) -> bool:
+        """Whether Karpenter replaced the node because it had drifted."""
+        condition = condition_of(self.claim[-1].obj, "DisruptionReason") or {}
+        return condition.get("reason") == "Drifted"
+
+    @property
+    def by_hand(self) -> bool:
+        return BY_HAND in annotations_of(self.claim[-1].obj)
 
     @override
     def __str__(self) -> str:
@@ -151,14 +213,12 @@ class Timeline:
         events = (life[0].obj for life in self.lives("Event"))
         return [each["message"] for each in events if each["reason"] == reason]
 
-    def is_halted(self, at: datetime) -> bool:
-        (pool,) = self.before("NodePool", at)
-        record = json.loads(annotations_of(pool).get("noderotation.io/verification-failed", "{}"))
-        return bool(record.get("count", 0) >= self.failure_threshold)
+    def pool(self, name: str) -> Life:
+        return next(life for life in self.lives("NodePool") if name_of(life[0].obj) == name)
 
-    @property
-    def failure_threshold(self) -> int:
-        return int(self.cluster.features.get("safety", {}).get("failureThreshold", 1))
+    def is_halted(self, at: datetime, pool: str = POOL) -> bool:
+        found = self.pool(pool).before(at)
+        return found is not None and is_halted(found, self.cluster)
 
     def is_blocked(self, pod: Obj, at: datetime) -> bool:
         """Return whether a PDB or ``do-not-disrupt`` forbids the Pod's eviction."""
@@ -167,8 +227,8 @@ class Timeline:
 
     @cached_property
     def bad_nodes(self) -> dict[str, Life]:
-        """The Nodes on which no workload becomes Ready, by name."""
-        bad = (life for life in self.lives("Node") if READY_AFTER in annotations_of(life[-1].obj))
+        """The Nodes that break workloads, by name."""
+        bad = (life for life in self.lives("Node") if is_bad(life[-1].obj))
         return {name_of(life[0].obj): life for life in bad}
 
     @cached_property

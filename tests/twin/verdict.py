@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import (
     Obj,
     annotations_of,
@@ -21,11 +22,13 @@ from tests.twin.timeline import (
     Drain,
     Stop,
     Timeline,
+    breaks,
     is_protected,
     is_service,
     is_serving,
     is_work,
     node_of,
+    pool_of,
     time_of,
 )
 
@@ -101,13 +104,14 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
         elif drain.rotated and not _is_last_chance(run, drain):
             yield f"{stop} was killed before the node's last window"
         elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in _closed(
-            run, drain.at
+            run, drain.at, drain.pool
         ):
             yield f"{stop} was killed, because Karpenter consolidated the closed node"
 
 
-def _closed(run: Timeline, at: datetime) -> set[str]:
-    return {name_of(e) for e in run.before("Node", at) if _CLOSED in labels_of(e)}
+def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
+    closed = (node for node in run.before("Node", at) if _CLOSED in labels_of(node))
+    return {name_of(node) for node in closed if pool_of(node) == pool}
 
 
 def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
@@ -116,23 +120,25 @@ def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
         window = _last_window(run.cluster, drain.deadline)
         if drain.claim[0].at >= window.start:
             continue
-        others = sum(each.rotated and window.start <= each.at <= window.end for each in run.drains)
-        free = _time_without_obstacle(run, drain.node, window)
+        rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
+        others = sum(window.start <= each.at <= window.end for each in rotations)
+        free = _time_without_obstacle(run, drain, window)
         if free > (others + 1) * _TURN:
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
 
 
-def _time_without_obstacle(run: Timeline, node: str, window: Period) -> timedelta:
+def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timedelta:
+    node = drain.node
     free, closable = timedelta(0), window.start + _SAMPLE
     for number in range(1, (window.end - window.start) // _SAMPLE + 1):
         at = window.start + number * _SAMPLE
-        if (closed := _closed(run, at)) and node not in closed:
+        if (closed := _closed(run, at, drain.pool)) and node not in closed:
             closable = at + _SAMPLE
         pods = [pod for pod in run.before("Pod", at) if node_of(pod) == node and is_work(pod)]
         # Closing the node would have kept a later Job away, so such a Job is no excuse.
         pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
         short = _short_of_pods(run, at)
-        if not run.is_halted(at) and not any(
+        if not run.is_halted(at, drain.pool) and not any(
             is_terminating(pod)
             or run.is_blocked(pod, at)
             or namespace_of(pod) in short
@@ -154,35 +160,46 @@ def _short_of_pods(run: Timeline, at: datetime) -> set[str]:
     return {namespace_of(pod) for pod in pods if is_work(pod) and not is_serving(pod)}
 
 
-def _broken(run: Timeline, at: datetime) -> set[str]:
-    """Return the workloads with a Pod that cannot start, although the workload has run before."""
-    worked = {namespace_of(life[0].obj) for life in run.lives("Pod") if life.first(is_serving)}
+def _broken(run: Timeline, at: datetime, pool: str) -> set[str]:
+    """Return the NodePool's workloads with a Pod that cannot start, although they have run before."""
+    worked = {_workload_of(life[0].obj) for life in run.lives("Pod") if life.first(is_serving)}
     pods = (pod for pod in run.before("Pod", at) if is_work(pod) and not is_serving(pod))
-    return {namespace_of(pod) for pod in pods if at - time_of(pod) > 10 * MINUTE} & worked
+    pods = (pod for pod in pods if pod["spec"]["nodeSelector"]["pool"] == pool)
+    return {_workload_of(pod) for pod in pods if at - time_of(pod) > 10 * MINUTE} & worked
+
+
+def _workload_of(pod: Obj) -> str:
+    return labels_of(pod).get("app", "")
 
 
 def _halts_without_cause(run: Timeline) -> Iterator[str]:
+    for pool in run.cluster.pools:
+        yield from _halts_of_pool_without_cause(run, pool)
+
+
+def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
     """Yield a halt that begins without a cause, or that costs a whole window after its cause has ended."""
+    bad_nodes = [life for life in run.bad_nodes.values() if pool_of(life[-1].obj) == pool]
 
     def has_cause(at: datetime, workloads: int) -> bool:
-        bad = any(life.before(at) for life in run.bad_nodes.values())
-        return bad or len(_broken(run, at)) >= workloads
+        bad = any(life.before(at) for life in bad_nodes)
+        return bad or len(_broken(run, at, pool)) >= workloads
 
-    (pool,) = run.lives("NodePool")
-    for at in sorted({change.at for change in pool} - {pool[0].at}):
-        begins = not run.is_halted(at) and run.is_halted(at + timedelta.resolution)
+    for at in sorted({change.at for change in run.pool(pool)}):
+        begins = not run.is_halted(at, pool) and run.is_halted(at + timedelta.resolution, pool)
         if begins and not has_cause(at, 2):
-            yield f"the NodePool was halted on {at:%a %d %b %H:%M}, although its nodes were good"
+            yield f"NodePool {pool} was halted on {at:%a %d %b %H:%M}, although its nodes were good"
     for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
-        if all(run.is_halted(at) and not has_cause(at, 1) for at in (start, end)):
-            yield f"the NodePool was still halted on {start:%a %d %b}, although nothing was broken"
+        if all(run.is_halted(at, pool) and not has_cause(at, 1) for at in (start, end)):
+            yield f"NodePool {pool} was still halted on {start:%a %d %b}, although nothing was broken"
             return
 
 
 def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
-    """Return the rotations that stopped a healthy Pod whose replacement then came onto a bad node."""
+    """Return the rotations that stopped a healthy Pod whose replacement was then broken by its node."""
     pods = (life[-1].obj for life in run.lives("Pod"))
-    victims = [pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes]
+    on_bad_nodes = (pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes)
+    victims = [pod for pod in on_bad_nodes if breaks(run.bad_nodes[node_of(pod)][-1].obj, pod)]
 
     def replaces(pod: Obj, stop: Stop) -> bool:
         during = stop.drain.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
@@ -200,8 +217,16 @@ def _is_healthy(pod: Obj) -> bool:
 
 
 def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
-    if len(lost := nodes_lost_to_bad_nodes(run)) > run.failure_threshold:
-        yield f"a bad revision cost {', '.join(map(str, lost))}"
+    all_lost = nodes_lost_to_bad_nodes(run)
+    for pool in run.cluster.pools:
+        bad_nodes = (life[-1].obj for life in run.bad_nodes.values())
+        allowed = run.cluster.failure_threshold
+        # One workload that fails late, or beside healthy ones, does not prove that the node is at fault.
+        if not any(pool_of(e) == pool and READY_AFTER in annotations_of(e) for e in bad_nodes):
+            allowed += 1
+        lost = [drain for drain in all_lost if drain.pool == pool]
+        if len(lost) > allowed:
+            yield f"a bad revision cost {len(lost)} nodes: {', '.join(map(str, lost))}"
 
 
 def _untimely_rotations(run: Timeline) -> Iterator[str]:
@@ -212,7 +237,9 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
         window = max(each for each in cluster.windows if each.start <= started)
         if started >= window.end:
             yield f"the rotation of {drain} started outside the windows"
-        may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(started)
+        may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(
+            started, drain.pool
+        )
         if may_follow_drift and is_true(drain.claim[-1].obj, "Drifted"):
             continue
         own, next_one = (
@@ -227,7 +254,7 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
 
 def _start_of(run: Timeline, drain: Drain) -> datetime:
     """Return when the NodePool last began to name the NodeClaim as an active rotation."""
-    (pool,) = run.lives("NodePool")
+    pool = run.pool(drain.pool)
     name, started, was_named = name_of(drain.claim[0].obj), drain.at, False
     for change in (change for change in pool if change.at <= drain.at):
         annotations = annotations_of(change.obj).items()

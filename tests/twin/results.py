@@ -1,0 +1,80 @@
+"""The result of one cluster, in a form that can be saved and read again."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from simulator.cluster.scheduling.resources import amounts_of
+from tests.twin.clusters import DAY, Setup
+from tests.twin.measures import harm_by_workload, measure
+from tests.twin.timeline import Timeline, is_work, node_of
+from tests.twin.verdict import breaches
+
+
+@dataclass(frozen=True)
+class Result:
+    seed: int
+    arrivals: list[str]
+    pools: int
+    nodes: int
+    """The number of nodes with Karpenter alone, one lifetime before the end."""
+    requested_share: float
+    """The share of those nodes' CPUs that the workloads request."""
+    lifetime_days: int
+    windows_a_week: int
+    default_policy: bool
+    graceful_drain: bool
+    breaches: list[str]
+    measures: dict[str, dict[str, int]]
+    """The value of each measure, by set-up."""
+    harm: dict[str, dict[str, dict[str, int]]]
+    """The measures that concern a single workload, by set-up and workload."""
+
+    def value(self, setup: Setup, name: str) -> int:
+        return self.measures[setup.value][name]
+
+    def to_line(self) -> str:
+        return json.dumps(asdict(self)) + "\n"
+
+
+def result_of(runs: Mapping[Setup, Timeline]) -> Result:
+    alone = runs[Setup.ALONE]
+    cluster = alone.cluster
+    grown = cluster.end - cluster.lifetime
+    nodes = alone.before("Node", grown)
+    pods = (pod for pod in alone.before("Pod", grown) if is_work(pod) and node_of(pod))
+    requests = (pod["spec"]["containers"][0]["resources"]["requests"] for pod in pods)
+    requested = sum(amounts_of(each)["cpu"] for each in requests)
+    allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
+    return Result(
+        seed=cluster.seed,
+        arrivals=[arrival.name for arrival in cluster.arrivals],
+        pools=len(cluster.pools),
+        nodes=len(nodes),
+        requested_share=float(requested / allocatable),
+        lifetime_days=cluster.lifetime // DAY,
+        windows_a_week=len(cluster.days),
+        default_policy=not cluster.features,
+        graceful_drain=cluster.graceful_drain,
+        breaches=breaches(runs[Setup.NODEROTATION], alone),
+        measures={setup.value: dict(measure(run)) for setup, run in runs.items()},
+        harm={setup.value: harm_by_workload(run) for setup, run in runs.items()},
+    )
+
+
+def read_results(files: Iterable[Path]) -> list[Result]:
+    """Return the saved results. If several files have the same seed, the last file counts."""
+    lines = (line for file in files for line in file.read_text().splitlines())
+    by_seed = {result.seed: result for result in (Result(**json.loads(line)) for line in lines)}
+    return list(by_seed.values())
+
+
+def sums(results: Iterable[Result], setup: Setup) -> Counter[str]:
+    total = Counter[str]()
+    for result in results:
+        total.update(result.measures[setup.value])
+    return total

@@ -1,0 +1,69 @@
+"""Tests the tables of ``make twin``, its saved results, and its treatment of known breaches."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from click.testing import CliRunner
+
+from tests.support.known_failures import KnownFailure
+from tests.twin.__main__ import main
+from tests.twin.clusters import Setup
+from tests.twin.known_breaches import unexpected
+from tests.twin.measures import BRIEF_OUTAGE, BY_DAY, OUTAGE
+from tests.twin.report import COUNTS, has_a_workload_worse_off, table
+from tests.twin.results import Result
+
+MEASURES = (BRIEF_OUTAGE, BY_DAY, *COUNTS)
+
+
+def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
+    """Return a cluster whose only workload has so many hours of outage in the three runs."""
+    seconds = {setup.value: 3600 * each for setup, each in zip(Setup, hours, strict=True)}
+    return Result(
+        seed=seed,
+        arrivals=["web"],
+        pools=1,
+        nodes=2,
+        requested_share=0.5,
+        lifetime_days=14,
+        windows_a_week=2,
+        default_policy=True,
+        graceful_drain=True,
+        breaches=list(breaches),
+        measures={
+            setup: dict.fromkeys(MEASURES, 0) | {OUTAGE: each} for setup, each in seconds.items()
+        },
+        harm={setup: {"web": {OUTAGE: each}} for setup, each in seconds.items()},
+    )
+
+
+def test_the_table_shows_that_one_cluster_decides_a_sum() -> None:
+    rows = list(table([result(1, 2, 1, 2), result(2, 2, 1, 3), result(3, 0, 100, 0)]))
+    assert "| Hours of outage | 4 | 102 | 1/2 | 5 | 1/0 |" in rows
+    assert "| Seconds of outage in the median cluster | 7,200 | 3,600 | | 7,200 | |" in rows
+
+
+def test_a_workload_is_compared_with_each_opponent() -> None:
+    assert has_a_workload_worse_off(result(1, 2, 1, 2), Setup.ALONE)
+    assert not has_a_workload_worse_off(result(1, 2, 1, 2), Setup.TUNED)
+
+
+def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: Path) -> None:
+    first, rerun = tmp_path / "first.jsonl", tmp_path / "rerun.jsonl"
+    first.write_text(result(9001, 5, 1, 1, breaches=("lost: a volume",)).to_line())
+    rerun.write_text(result(9001, 0, 1, 1).to_line())
+    failed = CliRunner().invoke(main, [f"--read={first}"])
+    assert failed.exit_code == 1
+    assert "seed 9001: lost: a volume" in failed.output
+    passed = CliRunner().invoke(main, [f"--read={first}", f"--read={rerun}"])
+    assert passed.exit_code == 0
+    assert "| Hours of outage | 0 | 1 | 1/0 | 1 | 1/0 |" in passed.output
+
+
+def test_a_known_breach_must_occur_and_must_be_the_only_one() -> None:
+    known = KnownFailure("A late crash goes unnoticed.", "spread: ")
+    assert unexpected(["spread: 3 nodes"], known) == []
+    assert unexpected([], known)
+    assert unexpected(["lost: a volume"], known)
+    assert unexpected(["spread: 3 nodes", "lost: a volume"], known)
