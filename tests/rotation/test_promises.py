@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 
 from hooks import names
 from tests.support.calls import call
-from tests.support.environment import HARMFUL, HELPFUL, Around
+from tests.support.chances import HARMFUL, HELPFUL, Around
 from tests.support.fixtures import NODEPOOL, load, paths
 from tests.support.metamodel import GROUPS, Cluster
 from tests.support.scene import LATE, idle

@@ -1,8 +1,7 @@
-"""What goes on around a journey by itself: Karpenter, the scheduler and kubelets as simple rules.
+"""Karpenter, the scheduler and the kubelets as simple rules, for tests that run the hook sync by sync.
 
-Unlike the steps of :mod:`tests.support.environment`, which a walk picks at random, these answer to
-what there is: the same world is followed by the same world, however many passes it took to get
-there. Each rule acts once a round, if it has something to do.
+In ``act`` the rules respond to what there is, so the same cluster is followed by the same cluster, however
+many syncs it took to get there. :mod:`tests.support.chances` makes the same moves at random instead.
 """
 
 from __future__ import annotations
@@ -12,8 +11,7 @@ from datetime import datetime, timedelta
 
 from hooks import names
 from tests.support.live import CLAIM, NODE, POD, POOL, Json
-from tests.support.metamodel import PREFIX
-from tests.support.stage import Stage
+from tests.support.metamodel import PREFIX, Cluster
 from tests.support.workloads import app_of, is_ready, recreate, set_drifted, set_ready
 from tests.support.world import node, nodeclaim
 
@@ -21,7 +19,7 @@ from tests.support.world import node, nodeclaim
 class Surroundings:
     """The rules on one cluster; a journey may switch some off, and on again."""
 
-    def __init__(self, cluster: Stage, *, ready: bool = True, at_once: bool = False) -> None:
+    def __init__(self, cluster: Cluster, *, ready: bool = True, at_once: bool = False) -> None:
         self.cluster = cluster
         self.ready = ready
         """Whether a new Node becomes ready."""
@@ -44,7 +42,7 @@ class Surroundings:
     def act(self) -> None:
         """One round."""
         rules: tuple[Callable[[], bool], ...] = (
-            self._bury, self._run, self._bind, self._bring, self._finish, self._move,
+            self.bury, self.run, self._bind, self._bring, self._finish, self._move,
             self._start, self._pull,
         )  # fmt: skip
         for rule in reversed(rules) if self.at_once else rules:
@@ -52,12 +50,14 @@ class Surroundings:
                 break
         self._pool_goes()
 
-    def _placeholder(self, fits: Callable[[Json], bool]) -> Json | None:
+    def placeholder(self, fits: Callable[[Json], bool]) -> Json | None:
+        """Return the first Pod in noderotation's namespace that fits."""
         pods = self.cluster.objects[POD]
         return next((p for n, p in pods.items() if n.startswith(PREFIX) and fits(p)), None)
 
-    def _bury(self) -> bool:
-        pod = self._placeholder(lambda p: "deletionTimestamp" in p["metadata"])
+    def bury(self) -> bool:
+        """Remove a terminating placeholder, and return whether there was one."""
+        pod = self.placeholder(lambda p: "deletionTimestamp" in p["metadata"])
         if pod is None:
             return False
         del self.cluster.objects[POD][PREFIX + pod["metadata"]["name"]]
@@ -65,7 +65,7 @@ class Surroundings:
 
     def _pull(self) -> bool:
         statuses = [{"name": "pause", "state": self.pull_state}]
-        pod = self._placeholder(
+        pod = self.placeholder(
             lambda p: _pulls(p) and p["status"].get("containerStatuses") != statuses
         )
         if pod is None or self.pull_state is None:
@@ -75,15 +75,16 @@ class Surroundings:
         self.cluster.touch(pod)
         return True
 
-    def _run(self) -> bool:
-        pod = self._placeholder(
+    def run(self, phase: str = "Running") -> bool:
+        """Let the kubelet give a bound placeholder this phase, and return whether one was Pending."""
+        pod = self.placeholder(
             lambda p: (
                 "nodeName" in p["spec"] and p["status"]["phase"] == "Pending" and not _pulls(p)
             )
         )
         if pod is None:
             return False
-        pod["status"]["phase"] = "Running"
+        pod["status"]["phase"] = phase
         self.cluster.touch(pod)
         return True
 
@@ -116,32 +117,48 @@ class Surroundings:
         ]
 
     def _bind(self) -> bool:
-        pod = self._placeholder(lambda p: "nodeName" not in p["spec"])
+        pod = self.placeholder(lambda p: "nodeName" not in p["spec"])
         free = [] if pod is None else self._open_to(pod)
         if pod is None or not free:
             return False
-        pod["spec"]["nodeName"] = free[0]
-        pod["status"]["conditions"] = [{"type": "PodScheduled", "status": "True"}]
-        self.cluster.touch(pod)
+        self.bind(pod, free[0])
         return True
 
+    def bind(self, pod: Json, where: str) -> None:
+        """Let the scheduler put the Pod on the Node."""
+        pod["spec"]["nodeName"] = where
+        pod["status"]["conditions"] = [{"type": "PodScheduled", "status": "True"}]
+        self.cluster.touch(pod)
+
     def _bring(self) -> bool:
-        waiting = self._placeholder(lambda p: "nodeName" not in p["spec"])
+        waiting = self.placeholder(lambda p: "nodeName" not in p["spec"])
         if not self.brings or waiting is None or self._open_to(waiting):
             return False
-        self.born += 1
-        name = f"new-{self.born}"
         # Later than the attempt began, which may have been in this very second.
         now = later(self.cluster.now, 1)
-        claim = nodeclaim(name, created=now)
+        self.register(self.launch(now), now, ready=self.ready)
+        return True
+
+    def launch(self, now: str) -> Json:
+        """Let Karpenter create a NodeClaim from the NodePool's template, and return the NodeClaim."""
+        self.born += 1
+        name = f"new-{self.born}"
+        claim = nodeclaim(name, created=now, registered=False)
         template = names.NODEPOOL_HASH_ANNOTATION
         self.cluster.notes(claim)[template] = self.cluster.notes()[template]
+        self.cluster.touch(claim)
+        self.cluster.objects[CLAIM][name] = claim
+        return claim
+
+    def register(self, claim: Json, now: str, *, ready: bool = True) -> None:
+        """Let the Node of a launched NodeClaim join the cluster."""
+        name = claim["metadata"]["name"]
+        claim["status"] = nodeclaim(name)["status"]
         set_drifted(claim, now if self.born_drifted else None)
-        host = node(name, created=now, ready=self.ready)
-        for kind, key, thing in ((CLAIM, name, claim), (NODE, f"node-{name}", host)):
-            self.cluster.touch(thing)
-            self.cluster.objects[kind][key] = thing
-        return True
+        self.cluster.touch(claim)
+        host = node(name, created=now, ready=ready)
+        self.cluster.touch(host)
+        self.cluster.objects[NODE][f"node-{name}"] = host
 
     def _leaving(self) -> list[Json]:
         claims = self.cluster.objects[CLAIM].values()
@@ -210,7 +227,7 @@ def later(now: str, seconds: float) -> str:
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def edit_template(cluster: Stage) -> None:
+def edit_template(cluster: Cluster) -> None:
     """Change the NodePool's template hash, and mark every NodeClaim as Drifted, as Karpenter does."""
     cluster.notes()[names.NODEPOOL_HASH_ANNOTATION] += "1"
     cluster.touch(cluster.pool)
@@ -219,14 +236,17 @@ def edit_template(cluster: Stage) -> None:
         cluster.touch(claim)
 
 
-def vanish(cluster: Stage, name: str) -> None:
-    """Take a claim away, with its Node and the Pods there."""
+def vanish(cluster: Cluster, name: str, *, placeholder_is_stuck: bool = False) -> None:
+    """Take a claim away, with its Node and the Pods there. A stuck placeholder stays in Terminating."""
     claim = cluster.objects[CLAIM].pop(name)
     where = claim["status"]["nodeName"]
     cluster.objects[NODE].pop(where, None)
     pods = cluster.objects[POD]
     for key in [n for n, p in pods.items() if p["spec"].get("nodeName") == where]:
-        del pods[key]
+        if placeholder_is_stuck and key.startswith(PREFIX):
+            cluster.remove_pod(key)
+        else:
+            del pods[key]
 
 
 def _pulls(pod: Json) -> bool:

@@ -19,7 +19,7 @@ from hooks.cluster.errors import ClusterError, Unavailable
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.sync.nodepool import NodePoolSync
 from tests.support.calls import settings_from
-from tests.support.environment import HARMFUL, HELPFUL, Around
+from tests.support.chances import HARMFUL, HELPFUL, Around
 from tests.support.live import CLAIM, NODE, POD, Json
 from tests.support.metamodel import GROUPS, NOTHING, PREFIX, Cluster
 

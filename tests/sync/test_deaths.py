@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from hooks import names
-from tests.support.environment import HELPFUL, Around
+from tests.support.chances import HELPFUL, Around
 from tests.support.metamodel import Cluster
 from tests.support.scene import LATE, idle
 from tests.support.walk import Walk

@@ -1,8 +1,7 @@
-"""What happens around the hook: Karpenter, the scheduler, kubelets, operators and the clock.
+"""The steps that a random walk chooses from: what users do, what goes wrong, and what moves next.
 
-Each step is a function of the cluster and a small number that picks among what there is; one that
-has nothing to do does nothing. `OPERATORS` remembers what an operator did, so that it can be
-checked that nobody undoes it.
+A small number picks among the objects that a step could act on, and a step that finds none does nothing.
+How Karpenter, the scheduler and the kubelets make a move is in :mod:`tests.support.surroundings`.
 """
 
 from __future__ import annotations
@@ -14,7 +13,8 @@ from typing import TypeAlias
 from hooks import names
 from tests.support.live import CLAIM, NODE, POD, Json
 from tests.support.metamodel import PREFIX, Cluster
-from tests.support.world import node, nodeclaim, policy, workload
+from tests.support.surroundings import Surroundings, vanish
+from tests.support.world import nodeclaim, policy, workload
 
 TAINT = {"key": names.DISRUPTED_TAINT, "effect": "NoSchedule"}
 
@@ -25,6 +25,7 @@ class Around:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.planted: set[tuple[str, str]] = set()
+        self.rules = Surroundings(cluster)
         self.born = 0
 
     # --- helpers ---
@@ -33,10 +34,6 @@ class Around:
         found = [t for _, t in sorted(self.cluster.objects[kind].items()) if fits(t)]
         return found[at % len(found)] if found else None
 
-    def _pod(self, fits: Callable[[Json], bool]) -> Json | None:
-        return self._pick(POD, 0, lambda p: p["metadata"]["namespace"] == names.NAMESPACE
-                          and fits(p))  # fmt: skip
-
     def _touch(self, thing: Json) -> None:
         self.cluster.touch(thing)
 
@@ -44,30 +41,17 @@ class Around:
 
     def bring(self, at: int) -> None:
         """A new claim with its Node, for a placeholder that waits."""
-        if self._pod(lambda p: "nodeName" not in p["spec"]) is None:
+        if self.rules.placeholder(lambda p: "nodeName" not in p["spec"]) is None:
             return
-        self.born += 1
-        name = f"new-{self.born}"
-        claim = nodeclaim(name, created=self.cluster.now, registered=at % 4 != 3)
-        self._touch(claim)
-        self.cluster.objects[CLAIM][name] = claim
+        claim = self.rules.launch(self.cluster.now)
         if at % 4 != 3:
-            host = node(name, created=self.cluster.now, ready=at % 4 != 2)
-            self._touch(host)
-            self.cluster.objects[NODE][f"node-{name}"] = host
+            self.rules.register(claim, self.cluster.now, ready=at % 4 != 2)
 
     def register(self, at: int) -> None:
         """A claim without a Node gets one."""
         claim = self._pick(CLAIM, at, lambda c: not c["status"]["nodeName"])
-        if claim is None or "deletionTimestamp" in claim["metadata"]:
-            return
-        name = claim["metadata"]["name"]
-        whole = nodeclaim(name, created=claim["metadata"]["creationTimestamp"])
-        claim["status"] = whole["status"]
-        self._touch(claim)
-        host = node(name, created=self.cluster.now)
-        self._touch(host)
-        self.cluster.objects[NODE][f"node-{name}"] = host
+        if claim is not None and "deletionTimestamp" not in claim["metadata"]:
+            self.rules.register(claim, self.cluster.now)
 
     def expire(self, at: int) -> None:
         """Karpenter, or somebody, deletes a claim."""
@@ -81,19 +65,9 @@ class Around:
         claim = self._pick(CLAIM, at, lambda c: "deletionTimestamp" in c["metadata"])
         if claim is None:
             return
-        del self.cluster.objects[CLAIM][claim["metadata"]["name"]]
-        self._lose(claim["status"]["nodeName"])
-
-    def _lose(self, where: str) -> None:
-        self.cluster.objects[NODE].pop(where, None)
+        vanish(self.cluster, claim["metadata"]["name"], placeholder_is_stuck=True)
+        where = claim["status"]["nodeName"]
         self.planted = {(name, mark) for name, mark in self.planted if name != where}
-        pods = self.cluster.objects[POD]
-        for name in [n for n, p in pods.items() if p["spec"].get("nodeName") == where]:
-            # A placeholder on a dead host may terminate for ever; here it does, until `reap`.
-            if name.startswith(PREFIX):
-                self.cluster.remove_pod(name)
-            else:
-                del pods[name]
 
     def disrupt(self, at: int) -> None:
         """Karpenter taints a Node."""
@@ -116,19 +90,15 @@ class Around:
 
     def bind(self, at: int) -> None:
         """The scheduler finds a place for the placeholder."""
-        pod = self._pod(lambda p: "nodeName" not in p["spec"])
+        pod = self.rules.placeholder(lambda p: "nodeName" not in p["spec"])
         host = self._pick(NODE, -1 - at, lambda n: not n["spec"].get("unschedulable")
                           and not n["spec"].get("taints"))  # fmt: skip
         if pod is not None and host is not None:
-            pod["spec"]["nodeName"] = host["metadata"]["name"]
-            self._touch(pod)
+            self.rules.bind(pod, host["metadata"]["name"])
 
     def start(self, at: int) -> None:
         """The placeholder runs (or, now and then, fails)."""
-        pod = self._pod(lambda p: p["status"]["phase"] == "Pending" and "nodeName" in p["spec"])
-        if pod is not None:
-            pod["status"]["phase"] = "Failed" if at == 7 else "Running"
-            self._touch(pod)
+        self.rules.run("Failed" if at == 7 else "Running")
 
     def land(self, at: int) -> None:
         """A Pod of some workload comes to live on a Node."""
@@ -141,15 +111,13 @@ class Around:
 
     def preempt(self, _at: int) -> None:
         """The placeholder has to make room."""
-        pod = self._pod(lambda _: True)
+        pod = self.rules.placeholder(lambda _: True)
         if pod is not None:
             self.cluster.remove_pod(PREFIX + pod["metadata"]["name"])
 
     def bury(self, _at: int) -> None:
         """A terminating placeholder is gone."""
-        pod = self._pod(lambda p: "deletionTimestamp" in p["metadata"])
-        if pod is not None:
-            del self.cluster.objects[POD][PREFIX + pod["metadata"]["name"]]
+        self.rules.bury()
 
     def flap(self, at: int) -> None:
         """A Node becomes ready or not."""
