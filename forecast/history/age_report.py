@@ -145,8 +145,9 @@ class AgeReport:
         if not self.rows or self.rows[0].age.most is None:
             return ""
         age = self.rows[0].age
-        bound = "at most " * (age.least != age.most)
-        reached = f"{bound}{format_age(age.most or ZERO)}"
+        reached = format_age(age.most or ZERO)
+        if age.least != age.most:
+            reached = f"at most {reached}"
         return f"The oldest node, {age.node.node_claim}, reached an age of {reached}."
 
     def summary(self) -> Iterator[str]:

@@ -72,8 +72,9 @@ class ImageUse:
         last, when = self.last, f"at {period.moment(self.last.ended_by)}"
         if last.seen_at < last.ended_by:
             when = f"between {period.minute(last.seen_at)} and {period.moment(last.ended_by)}"
+        which = "last" if self.is_last_certain else "last known"
         return (
-            f"Image {self.image} is gone{scope}. Its last {'known ' * (not self.is_last_certain)}node,"
+            f"Image {self.image} is gone{scope}. Its {which} node,"
             f" {last.node.node_claim}, was deleted {when}."
         )
 

@@ -284,11 +284,16 @@ def _describe_ends(gaps: Sequence[PoolGap], period: Period, word: str, *, name_p
     for gap in sorted(gaps, key=lambda gap: gap.until, reverse=True):
         by_end[period.moment(gap.until)].append(gap)
     last, *earlier = by_end
-    text = f"{word} {last}" + f" for {_name_pools(by_end[last])}" * name_pools
+    text = f"{word} {last}"
+    if name_pools:
+        text += f" for {_name_pools(by_end[last])}"
     if not earlier:
         return text
     others = _name_pools(gap for end in earlier for gap in by_end[end])
-    return f"{text}, and {word} {earlier[-1]}{' or later' * (len(earlier) > 1)} for {others}"
+    first = earlier[-1]
+    if len(earlier) > 1:
+        first += " or later"
+    return f"{text}, and {word} {first} for {others}"
 
 
 def _is_behind(archive: Archive, period: Period) -> bool:
@@ -382,4 +387,5 @@ def _merged(gaps: Iterable[PoolGap]) -> list[tuple[datetime, datetime]]:
 
 def _name_pools(gaps: Iterable[PoolGap]) -> str:
     pools = sorted({gap.pool for gap in gaps})
-    return f"NodePool{'s' * (len(pools) > 1)} {format_name_list(pools)}"
+    kind = "NodePools" if len(pools) > 1 else "NodePool"
+    return f"{kind} {format_name_list(pools)}"

@@ -58,7 +58,8 @@ def changes_of(
     if policy.jobs is None or not policy.closes_ahead:
         jobs = replace(policy.jobs or Jobs(), close_before=job_time or Jobs().close_before)
         description = f"set jobs.closeBefore to {format_manifest_duration(jobs.close_before)}"
-        description += " and jobs.enabled to true" * (policy.jobs is None)
+        if policy.jobs is None:
+            description += " and jobs.enabled to true"
         yield PolicyChange(description, replace(policy, jobs=jobs), _JOBS, affects_nodes=True)
     elif (closed := max_closed_nodes(policy.jobs, pool_size)) < pool_size:
         jobs = replace(policy.jobs, max_closed=2 * closed, is_percentage=False)

@@ -6,8 +6,8 @@ cluster snapshot.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from forecast.model import causes
@@ -29,9 +29,9 @@ from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.ahead import NOTHING_AHEAD
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import MAX_KNOWN_LOADS
 from hooks.rotation.policy.schedule import duration_or_none
@@ -99,6 +99,18 @@ class PoolStatusReport:
         return self.rotations[0].phase if self.rotations else Phase.IDLE
 
 
+@dataclass(frozen=True, slots=True)
+class _QueueStatus:
+    """The nodes that wait for their rotation. The defaults describe a NodePool without a valid policy."""
+
+    candidates: int = 0
+    """The number of due nodes that nothing but the NodePool's own state keeps from being rotated."""
+    waiting: Sequence[tuple[Claim, StartBlocker]] = ()
+    next_due: datetime | None = None
+    ahead: Mapping[str, datetime] = field(default_factory=dict)
+    safety: SafetyStatus = field(default_factory=SafetyStatus)
+
+
 def pool_status_of(
     fleet: Fleet, pool: Pool, now: datetime, nodes: Sequence[SimulatedNode]
 ) -> PoolStatusReport:
@@ -108,82 +120,30 @@ def pool_status_of(
     """
     obs = fleet.observation(pool, now)
     # The last lane is the free one, if any is free. Its decision explains why no further rotation starts.
-    lane = lanes_to_sync(obs)[-1]
-    decision, governed = decide(lane, fleet), View(lane, fleet).governed
-    if pool.health_unknown is not None and lane.lane.anchor is None:
-        # The user may be able to read what the hook server cannot.
-        reported = f"The hook server reports: {pool.health_unknown.message}"
-        decision = Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, reported)
+    last_lane = lanes_to_sync(obs)[-1]
+    decision = _decision_of(fleet, last_lane)
+    governed = View(last_lane, fleet).governed
     policy = None if governed is None else governed.policy
-    early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
-    rotations = [
-        replace(_rotation_status(fleet, active, policy, now), early=active.claim.name in early)
-        for active in active_rotations_of(obs)
-    ]
+    rotations = _rotations_in_progress(fleet, obs, policy, nodes)
     remaining = [node for node in nodes if not node.generation and node.due and node.due <= now]
-    eligible, waiting = set[str](), list[tuple[Claim, StartBlocker]]()
-    safety, ahead, next_due = SafetyStatus(), NOTHING_AHEAD, None
-    if governed is not None:
-        opted_out = {
-            n.claim.node_name
-            for n in nodes
-            if n.skip_cause and n.skip_cause.code == Reason.OPTED_OUT
-        }
-        situation = Situation(lane, governed.policy, opted_out=opted_out)
-        if situation.plans_ahead:
-            read = {claim.name for claim in situation.contested[:MAX_KNOWN_LOADS]}
-            loads = {
-                n.claim.name: Queued(n.claim, bool(n.load.held), n.load.workloads)
-                for n in nodes
-                if n.claim.name in read
-            }
-            situation = situation.knowing(loads)
-        due, _, next_due, waiting = rotation_queue(situation)
-        ahead = situation.ahead
-        eligible = {claim.name for claim in due} - {
-            rotation.rotation.claim.name for rotation in rotations
-        }
-        idle = [node for node in remaining if node.claim.name in eligible]
-        safety = safety_status_of(fleet, obs, governed.policy, idle)
-        eligible -= {
-            each.claim for each in safety.skipped if not each.last_chance or now < each.last_chance
-        }
-    blocker_messages = [
-        f"The drain of NodeClaim {rotation.rotation.claim.name} is blocked by Pod {blocker}."
-        for rotation in rotations
-        if rotation.phase is Phase.DRAINING
-        for blocker in describe_blocking_pods(
-            fleet.pods_on(rotation.rotation.claim.node_name), fleet.disruption_budgets, now
-        )
+    queue = _QueueStatus()
+    if policy is not None:
+        situation = _situation_of(last_lane, policy, nodes)
+        queue = _queue_status(fleet, obs, situation, rotations, remaining)
+    blockers = [
+        *_describe_blocked_drains(fleet, obs, rotations),
+        *_describe_skipped_nodes(pool, remaining),
+        *_describe_failed_pre_pulls(obs),
+        *_describe_waiting_nodes(queue, decision),
     ]
-    rotating = {each.rotation.claim.name for each in rotations}
-    others = (claim for claim in obs.claims if claim.name not in rotating)
-    blocker_messages += describe_drains(draining_nodes(fleet, others, now))
-    blocker_messages += [
-        _describe_skip(due_node.claim, due_node.skip_cause, pool)
-        for due_node in remaining
-        if due_node.skip_cause and not due_node.claim.deleting
-    ]
-    blocker_messages += [
-        f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. "
-        + causes.with_period(claim.pre_pull.detail)
-        for claim in obs.claims
-        if claim.pre_pull is not None and claim.state is ClaimState.FAILED
-    ]
-    blocker_messages += [
-        causes.with_period(text)
-        for claim, why in waiting
-        if why.detail and (text := f"NodeClaim {claim.name}: {why.detail}") != decision.detail
-    ]
-    limits = [(r.phase, add_clamped(now, r.bound - r.elapsed)) for r in rotations if r.bound]
     timers = Timers(
-        [at for phase, at in limits if phase is Phase.SURGING],
-        [at for phase, at in limits if phase is Phase.DRAINING],
-        [each.until for each in safety.verifications],
-        next_due,
+        _time_limits(rotations, Phase.SURGING, now),
+        _time_limits(rotations, Phase.DRAINING, now),
+        [each.until for each in queue.safety.verifications],
+        queue.next_due,
         stuck_workloads(fleet, now),
     )
-    outlook = outlook_of(lane, governed, decision, remaining, timers)
+    outlook = outlook_of(last_lane, governed, decision, remaining, timers)
     closed = tuple(closed_nodes_of(fleet, obs, policy))
     return PoolStatusReport(
         pool=pool.name,
@@ -192,23 +152,139 @@ def pool_status_of(
         rotations=rotations,
         reason=decision.reason,
         detail=decision.detail,
-        candidates=sum(
-            node.claim.name in eligible and node.skip_cause is None for node in remaining
-        ),
-        blockers=blocker_messages,
+        candidates=queue.candidates,
+        blockers=blockers,
         next_edge=outlook.next,
         left=len(remaining),
         missing=sum(node.missed for node in remaining),
         done=outlook.done,
-        safety=safety,
-        ahead=ahead.starts,
+        safety=queue.safety,
+        ahead=queue.ahead,
         closed=closed,
         planned_closings=planned_closings_of(nodes, closed, now),
         request=progress_of(fleet, obs, nodes, is_stalled=outlook.is_stalled),
-        paused_until=pool.freeze
-        if isinstance(pool.freeze, datetime) and pool.freeze > now
-        else None,
+        paused_until=_paused_until(pool, now),
     )
+
+
+def _decision_of(fleet: Fleet, obs: Observation) -> Decision:
+    """Return what the hook server decides for the lane of ``obs``."""
+    # The user may be able to read what the hook server cannot, so the server's own report counts.
+    if obs.pool.health_unknown is not None and obs.lane.anchor is None:
+        reported = f"The hook server reports: {obs.pool.health_unknown.message}"
+        return Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, reported)
+    return decide(obs, fleet)
+
+
+def _paused_until(pool: Pool, now: datetime) -> datetime | None:
+    # The annotation stays on the NodePool after the pause has ended.
+    if isinstance(pool.freeze, datetime) and pool.freeze > now:
+        return pool.freeze
+    return None
+
+
+def _situation_of(obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode]) -> Situation:
+    """Return the input of the selection, with what the hook server would learn from Nodes and Pods."""
+    opted_out = {
+        node.claim.node_name
+        for node in nodes
+        if node.skip_cause is not None and node.skip_cause.code == Reason.OPTED_OUT
+    }
+    situation = Situation(obs, policy, opted_out=opted_out)
+    if not situation.plans_ahead:
+        return situation
+    # The hook server reads the Pods of only these nodes, and the status must show the same plan.
+    read = {claim.name for claim in situation.contested[:MAX_KNOWN_LOADS]}
+    loads = {
+        node.claim.name: Queued(node.claim, bool(node.load.held), node.load.workloads)
+        for node in nodes
+        if node.claim.name in read
+    }
+    return situation.knowing(loads)
+
+
+def _queue_status(
+    fleet: Fleet,
+    obs: Observation,
+    situation: Situation,
+    rotations: Sequence[RotationProgress],
+    remaining: Sequence[SimulatedNode],
+) -> _QueueStatus:
+    """Return the status of the nodes that wait for their rotation. ``remaining`` are the due nodes."""
+    due, _, next_due, waiting = rotation_queue(situation)
+    rotating = {each.rotation.claim.name for each in rotations}
+    queued = {claim.name for claim in due} - rotating
+    idle = [node for node in remaining if node.claim.name in queued]
+    safety = safety_status_of(fleet, obs, situation.policy, idle)
+    # A node that is skipped for its Pods becomes a candidate again on its last chance.
+    skipped = {
+        each.claim
+        for each in safety.skipped
+        if each.last_chance is None or obs.now < each.last_chance
+    }
+    candidates = [n for n in idle if n.skip_cause is None and n.claim.name not in skipped]
+    return _QueueStatus(len(candidates), waiting, next_due, situation.ahead.starts, safety)
+
+
+def _rotations_in_progress(
+    fleet: Fleet, obs: Observation, policy: Policy | None, nodes: Sequence[SimulatedNode]
+) -> list[RotationProgress]:
+    early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
+    rotations = []
+    for active in active_rotations_of(obs):
+        progress = _rotation_status(fleet, active, policy, obs.now)
+        rotations.append(replace(progress, early=active.claim.name in early))
+    return rotations
+
+
+def _time_limits(
+    rotations: Sequence[RotationProgress], phase: Phase, now: datetime
+) -> list[datetime]:
+    """Return when each rotation in the phase reaches its time limit, if it has one."""
+    return [
+        add_clamped(now, each.bound - each.elapsed)
+        for each in rotations
+        if each.phase is phase and each.bound
+    ]
+
+
+def _describe_blocked_drains(
+    fleet: Fleet, obs: Observation, rotations: Sequence[RotationProgress]
+) -> Iterator[str]:
+    for each in rotations:
+        if each.phase is not Phase.DRAINING:
+            continue
+        claim = each.rotation.claim
+        pods = fleet.pods_on(claim.node_name)
+        for blocker in describe_blocking_pods(pods, fleet.disruption_budgets, obs.now):
+            yield f"The drain of NodeClaim {claim.name} is blocked by Pod {blocker}."
+    # Drains that noderotation did not start can block the NodePool too.
+    rotating = {each.rotation.claim.name for each in rotations}
+    others = (claim for claim in obs.claims if claim.name not in rotating)
+    yield from describe_drains(draining_nodes(fleet, others, obs.now))
+
+
+def _describe_skipped_nodes(pool: Pool, remaining: Sequence[SimulatedNode]) -> Iterator[str]:
+    for node in remaining:
+        # A node that is being deleted needs no rotation any more.
+        if node.skip_cause is not None and not node.claim.deleting:
+            yield _describe_skip(node.claim, node.skip_cause, pool)
+
+
+def _describe_failed_pre_pulls(obs: Observation) -> Iterator[str]:
+    for claim in obs.claims:
+        # The record of a pre-pull stays only after an attempt that the pre-pull made fail.
+        if claim.pre_pull is not None and claim.state is ClaimState.FAILED:
+            detail = causes.with_period(claim.pre_pull.detail)
+            yield f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. {detail}"
+
+
+def _describe_waiting_nodes(queue: _QueueStatus, decision: Decision) -> Iterator[str]:
+    for claim, blocker in queue.waiting:
+        text = f"NodeClaim {claim.name}: {blocker.detail}"
+        # The status shows the decision's detail already.
+        if blocker.detail and text != decision.detail:
+            yield causes.with_period(text)
 
 
 def _describe_skip(claim: Claim, cause: Cause, pool: Pool) -> str:

@@ -87,8 +87,9 @@ def _start_trial(view: View, governed: Governed) -> Decision | None:
     blocker = start_blocker(candidate)
     if blocker is None:
         return _start(view, candidate, Selection(claim, candidate.workloads))
-    own = trial.pool_blocker is None
-    skipped = Selection(blocked=((claim, blocker),) * own, next_change=blocker.until)
+    # A blocker of the whole NodePool, such as a closed window, is not reported on the NodeClaim.
+    blocked = ((claim, blocker),) if trial.pool_blocker is None else ()
+    skipped = Selection(blocked=blocked, next_change=blocker.until)
     return _idle(view, governed.pool_blocker or blocker, skipped)
 
 
