@@ -12,19 +12,21 @@ from functools import partial
 from typing import Final, Protocol
 
 from forecast.model.attempts import TICK
+from forecast.model.drift_ranges import StartRanges
 from forecast.model.event_queue import EventQueue
-from forecast.model.evictions import Evictions, Tenant
+from forecast.model.evictions import POD_START, Evictions, Tenant
 from forecast.model.fleet import Fleet
 from forecast.model.new_capacity import NewCapacity
 from forecast.model.node_limit import ConfinedPod, NodeLimit, fits_dynamic_pool, has_tight_limit
 from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
-from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode
+from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode, TimeRange
 from forecast.nodepool_budgets import drift_budgets_of
 from hooks import names
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.policy.governance import resolve_governance
 
@@ -107,6 +109,7 @@ class _DriftingPool:
         self._always_replaces = pool.static or not any(fleet.pods_on(c.node_name) for c in claims)
         self._busy_until, self._standstill = now, ""
         self._capacity = NewCapacity()
+        self._ranges = StartRanges()
         self._limits = karpenter.limits
         self._confined: dict[str, set[str]] = {}
         self._looks: set[datetime] = set()
@@ -181,6 +184,7 @@ class _DriftingPool:
             if free_at <= now:
                 free_at = self._postponed_until(node)
                 postponed += free_at > now
+                self._note_handover(node, allowed)
             if free_at <= now:
                 self._replace(node)
                 continue
@@ -199,12 +203,48 @@ class _DriftingPool:
 
     def _postponed_until(self, node: SimulatedNode) -> datetime:
         """Return until when other replacements use up the node's PDBs, or have new nodes starting."""
-        now, tenants = self._events.now, self._tenants_of(node)
-        ranks = () if self._pool.static else (each.rank for each in tenants if each.moves_at(now))
-        waits = [self._capacity.postpones_until(ranks, now)]
-        if node.claim.termination_grace_period is None:
-            waits += (self._evictions.opens_at(each.pdb, now) for each in tenants if each.pdb)
-        return max(waits)
+        openings = (self._evictions.opens_at(pdb, self._events.now) for pdb in self._pdbs_of(node))
+        return max([self._new_nodes_start_until(node), *openings])
+
+    def _new_nodes_start_until(self, node: SimulatedNode) -> datetime:
+        now = self._events.now
+        tenants = () if self._pool.static else self._tenants_of(node)
+        return self._capacity.postpones_until((e.rank for e in tenants if e.moves_at(now)), now)
+
+    def _pdbs_of(self, node: SimulatedNode) -> list[Budget]:
+        """Return the PDBs that must be open for Karpenter to start on the node, once for each Pod."""
+        if node.claim.termination_grace_period is not None:
+            return []
+        return [each.pdb for each in self._tenants_of(node) if each.pdb]
+
+    def _note_handover(self, node: SimulatedNode, allowed: int) -> None:
+        """Record if a lucky poll could start on the node now, or else look again when one next could."""
+        now = self._events.now
+        if node in self._ranges.earliest:
+            return
+        closed = [pdb for pdb in self._pdbs_of(node) if self._evictions.opens_at(pdb, now) > now]
+        if not closed:
+            return
+        # This look stands for the poll interval that ends now.
+        is_open = all(self._evictions.next_handover(p, now - _POLL_INTERVAL) <= now for p in closed)
+        # The nodes before this one would have been just as lucky, and would use up the budget first.
+        has_budget = len(self._disrupted) + len(self._ranges.earliest) < allowed
+        if is_open and has_budget and self._new_nodes_start_until(node) <= now:
+            self._ranges.earliest[node] = now
+        else:
+            self._look_at(max(self._evictions.next_handover(pdb, now) for pdb in closed))
+
+    def _drain_range(self, node: SimulatedNode, deleted: datetime) -> TimeRange | None:
+        """Return when the drain can begin that the simulation begins at ``deleted``, if chance decides."""
+        now = self._events.now
+        pod_start = min(POD_START, self._drain_time(node.claim.termination_grace_period))
+        starts = self._ranges.take(node, self._pdbs_of(node), now, pod_start)
+        if starts is None:
+            return None
+        latest = add_clamped(deleted, starts.latest - now)
+        # The node is drained when it expires, whatever its PDBs allow.
+        latest = max(deleted, min(latest, node.deadline or NEVER))
+        return TimeRange(deleted - (now - starts.earliest), latest)
 
     def _explain_standstill(self, allowed: int) -> None:
         """Record on the waiting nodes if the budgets allow nothing, even when the drains so far end."""
@@ -249,7 +289,9 @@ class _DriftingPool:
         self._disrupted.add(name)
         node.drift_blocker = ""
         if moves_from is None:
-            node.drift = DriftReplacement(now, now, now + TICK)
+            node.drift = DriftReplacement(
+                now, now, now + TICK, drain_range=self._drain_range(node, now)
+            )
             self._events.schedule_at(now + TICK, partial(self._remove, name))
             self._lives.replace_node(node, None)
             return
@@ -257,13 +299,20 @@ class _DriftingPool:
         deleted = max(min(ready_at, node.deadline or NEVER), now) if is_movable else now
         end, created = self._drain(node, deleted)
         has_capacity = is_movable and deleted == ready_at
-        node.drift = DriftReplacement(now, deleted, end if end < NEVER else None, has_capacity)
+        node.drift = DriftReplacement(
+            now,
+            deleted,
+            end if end < NEVER else None,
+            has_capacity,
+            self._drain_range(node, deleted),
+        )
         self._lives.replace_node(node, created if created < NEVER else None)
 
     def record_end(self, node: SimulatedNode) -> datetime:
         """Let the drain of an expiry or rotation use up the budget. Return when the new node is created."""
         now, name = self._events.now, node.claim.name
         self.waiting.pop(node, None)
+        self._ranges.earliest.pop(node, None)
         deleted = max(node.deleted_at or now, now)
         if name in self._initialized:
             self._events.schedule_at(deleted, partial(self._disrupted.add, name))

@@ -135,6 +135,13 @@ class Evictions:
         times = enumerate((earliest, *(back for back, _ in gaps)))
         return next(at for back, at in times if bisect_right(departures, at) - back < pdb.allowed)
 
+    def next_handover(self, pdb: Budget, after: datetime) -> datetime:
+        """Return when the PDB next opens only for a drain that already waits for it, or NEVER."""
+        gaps = self._gaps[pdb.namespace, pdb.name]
+        gaps = gaps[bisect_right(gaps, (after, NEVER)) :]
+        departures = {left for _, left in gaps}
+        return next((back for back, _ in gaps if back in departures), NEVER)
+
     def drain_end(
         self, claim: Claim, tenants: list[Tenant], start: datetime, usual: timedelta
     ) -> datetime:

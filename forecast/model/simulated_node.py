@@ -161,6 +161,14 @@ class Attempt:
 
 
 @dataclass(frozen=True, slots=True)
+class TimeRange:
+    """The earliest and the latest time of something that the forecast cannot time exactly."""
+
+    earliest: datetime
+    latest: datetime
+
+
+@dataclass(frozen=True, slots=True)
 class DriftReplacement:
     """Karpenter's own replacement of a Drifted node."""
 
@@ -172,6 +180,13 @@ class DriftReplacement:
     end: datetime | None
     has_capacity: bool = True
     """Whether a new node is Ready before the drain begins, or no Pod needs one."""
+    drain_range: TimeRange | None = None
+    """When the drain can begin, if that depends on chance. See :mod:`forecast.model.drift_ranges`."""
+
+    @property
+    def earliest_drain(self) -> datetime:
+        """The earliest time at which the drain can begin."""
+        return self.deleted if self.drain_range is None else self.drain_range.earliest
 
 
 @dataclass(slots=True, eq=False)

@@ -37,6 +37,7 @@ def drift_fields(lives: Iterable[SimulatedNode]) -> dict[str, object]:
             **node_fields(life),
             "start": life.drift and life.drift.start,
             "drainStart": life.drift and life.drift.deleted,
+            **_drain_range_fields(life),
             "end": life.drift and life.drift.end,
             "skippedBecause": life.drift_blocker or None,
         }
@@ -44,3 +45,10 @@ def drift_fields(lives: Iterable[SimulatedNode]) -> dict[str, object]:
         if life.claim.drifted
     ]
     return {"drifted": nodes} if nodes else {}
+
+
+def _drain_range_fields(life: SimulatedNode) -> dict[str, object]:
+    span = None if life.drift is None else life.drift.drain_range
+    if span is None:
+        return {}
+    return {"drainStartRange": {"earliest": span.earliest, "latest": span.latest}}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import timedelta
 from random import Random
 from typing import Any
@@ -117,6 +118,63 @@ def test_a_blocked_pod_keeps_its_node_only_without_a_grace_period(
 ) -> None:
     plan = planned(pool(), drifted("a", grace=grace), drifted("b"), *blocked, PODS[1])
     assert drains(plan) == expected
+
+
+def behind_drains(draining: str, allowed: str = "100%", grace: str | None = None) -> list[Object]:
+    """Return the Drifted nodes a and b, whose Pods share a PDB with the Pods of the ``draining`` nodes.
+
+    The new nodes are Ready at 00:05. From 00:06 on, the PDB allows one eviction each minute.
+    """
+    return [
+        budgets({"nodes": allowed}, replicas=5),
+        *(node(name, "300h", grace=None, deleted="0s") for name in draining),
+        *(drifted(name, grace=grace) for name in "ab"),
+        *(pod("web", name) for name in f"{draining}ab"),
+        budget("web", 1),
+    ]
+
+
+def ranges(side: Any) -> dict[str, str]:
+    return {
+        each["nodeClaim"]: f"{span['earliest'][11:16]} to {span['latest'][11:16]}"
+        for each in side["drifted"]
+        if (span := each.get("drainStartRange"))
+    }
+
+
+def test_a_drain_has_a_range_if_its_pdb_opens_between_the_evictions_of_other_drains() -> None:
+    """If Karpenter starts on a at 00:06 and misses the other chances, b also waits for the Pod of a."""
+    plan = planned(*behind_drains("xyz"))
+    assert drains(plan) == "a 00:13, b 00:13"
+    assert ranges(plan["karpenterAlone"]) == {"a": "00:11 to 00:13", "b": "00:11 to 00:14"}
+    assert ranges(plan) == ranges(plan["karpenterAlone"])
+
+
+def test_only_nodes_that_the_disruption_budget_allows_have_a_range() -> None:
+    assert ranges(planned(*behind_drains("xyz", allowed="4"))) == {"a": "00:11 to 00:13"}
+
+
+@pytest.mark.parametrize(
+    "world",
+    [
+        pytest.param(behind_drains("x"), id="no drain waits for the PDB"),
+        pytest.param(behind_drains("xyz", grace="1h"), id="Karpenter ignores the PDB"),
+        pytest.param(behind_drains("xyz", allowed="3"), id="the drains use up the budget"),
+    ],
+)
+def test_a_drain_that_does_not_depend_on_chance_has_no_range(world: list[Object]) -> None:
+    plan = planned(*world)
+    assert all(each["drainStart"] for each in plan["drifted"])
+    assert ranges(plan) == {}
+
+
+def test_the_answers_about_a_node_and_a_workload_show_the_range() -> None:
+    world = behind_drains("xyz")
+    text = said("plan --node a", *world)
+    assert re.search(r"can begin at any time from [^.]*00:11 UTC to [^.]*00:13 UTC\.", text)
+    assert "can begin at any time" not in said("plan --node a", *behind_drains("x"))
+    text = said("plan --workload shop/web-5d8", *world)
+    assert re.search(r"maintenance window, from [^.]*00:11 UTC", text)
 
 
 def test_an_expiry_comes_first_and_uses_up_the_budget() -> None:

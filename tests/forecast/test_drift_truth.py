@@ -19,19 +19,9 @@ from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.policies import policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
-from tests.support.known_failures import KnownFailure
 from tests.support.sizes import sized
 
-KNOWN = {
-    95: KnownFailure(
-        "Karpenter happens to poll in the seconds for which a PDB is open between two evictions",
-        "largest deviation",
-    ),
-}
-SEEDS = [
-    pytest.param(seed, marks=KNOWN[seed].xfail if seed in KNOWN else ())
-    for seed in sized((47, 60), soak=tuple(range(100)))
-]
+SEEDS = sized((47, 60, 95), soak=tuple(range(100)))
 
 
 class Uninstalled(EmbeddedStage):

@@ -8,7 +8,7 @@ from random import Random
 from typing import NamedTuple
 
 from forecast.model.plan import Plan
-from forecast.model.simulated_node import Assumptions
+from forecast.model.simulated_node import Assumptions, TimeRange
 from forecast.report import build_report
 from hooks.protocol.karpenter import parse_nodeclaim
 from simulator.cluster.controllers.kubelets import STOP_AFTER
@@ -160,6 +160,14 @@ class Ending(NamedTuple):
 
     how: str
     at: datetime
+    # The range that a forecast gives instead of an exact time.
+    span: TimeRange | None = None
+
+    def distance_to(self, time: datetime) -> timedelta:
+        """Return how far ``time`` is from the beginning of the drain, or from its range if it has one."""
+        if self.span is None:
+            return abs(time - self.at)
+        return max(self.span.earliest - time, time - self.span.latest, timedelta())
 
 
 def compare(stage: Stage, span: timedelta) -> dict[str, tuple[Ending, Ending]]:
@@ -180,14 +188,21 @@ def _endings(plan: Plan) -> Iterator[tuple[str, Ending]]:
     for life in (life for life in plan.lives if not life.generation):
         at = min(life.deleted_at or plan.until, plan.until)
         how = "drift" if life.drift else "rotation" if life.rotation else "expiry"
-        yield life.claim.name, Ending(how if at < plan.until else "stays", at)
+        span = life.drift.drain_range if life.drift else None
+        yield life.claim.name, Ending(how if at < plan.until else "stays", at, span)
+
+
+def _times(ending: Ending) -> str:
+    if ending.span is None:
+        return f"{ending.at:%X}"
+    return f"{ending.at:%X} ({ending.span.earliest:%X} to {ending.span.latest:%X})"
 
 
 def assert_agreement(endings: dict[str, tuple[Ending, Ending]], say: Callable[[str], None]) -> None:
     """Assert that each node ends in the forecast way, and within one drain's time of the forecast."""
-    worst = max((abs(real.at - told.at) for told, real in endings.values()), default=timedelta())
+    worst = max((told.distance_to(real.at) for told, real in endings.values()), default=timedelta())
     rows = (
-        f"{name}: forecast {told.how} {told.at:%X}, real {real.how} {real.at:%X}"
+        f"{name}: forecast {told.how} {_times(told)}, real {real.how} {real.at:%X}"
         for name, (told, real) in endings.items()
     )
     deviation = f"largest deviation: {worst.total_seconds():.0f} s"

@@ -40,10 +40,7 @@ def one_node(
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
         yield f"The node is {reason}. {words.OUTCOME_EXPLANATIONS[words.fate(life)]}"
-    if life.drift_blocker:
-        yield f"The node is Drifted, but Karpenter does not replace it, because {life.drift_blocker}."
-    if life.claim.drifted and not life.skip_cause and (offer := drift_outlook.advice(report.drift)):
-        yield offer
+    yield from _drift_sentences(report, life)
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
         yield f"The node belongs to NodePool {claim.pool}. {words.schedule_of(policy)}"
@@ -56,6 +53,20 @@ def one_node(
     if life.rotation is not None and not life.generation:
         yield from _alone(report)
     yield from parts.remarks(report, complete=complete)
+
+
+def _drift_sentences(report: Report, life: SimulatedNode) -> Iterator[str]:
+    pool = life.claim.pool
+    if life.drift is not None and (span := life.drift.drain_range):
+        yield (
+            f"The drain can begin at any time from {parts.when(report, span.earliest, pool)} to"
+            f" {parts.when(report, span.latest, pool)}. Other drains wait for the same"
+            " PodDisruptionBudget, and Karpenter may start on this node between two of their evictions."
+        )
+    if life.drift_blocker:
+        yield f"The node is Drifted, but Karpenter does not replace it, because {life.drift_blocker}."
+    if life.claim.drifted and not life.skip_cause and (offer := drift_outlook.advice(report.drift)):
+        yield offer
 
 
 def _absence(report: Report, claim: Claim) -> str:

@@ -87,7 +87,7 @@ def one_workload(
 
 def _drift_sentences(report: Report) -> Iterator[str]:
     lives = [life for each in report.drift for life in each.lives]
-    if drains := [life.drift.deleted for life in lives if life.drift]:
+    if drains := [life.drift.earliest_drain for life in lives if life.drift]:
         yield (
             f"The workload runs on {counted(len(drains), 'Drifted node')} that Karpenter drains without"
             f" waiting for a maintenance window, from {parts.when(report, min(drains))}."
