@@ -119,9 +119,12 @@ def drift_outlook_of(
     obs: Observation, disruption: Disruption | None, lives: Iterable[SimulatedNode]
 ) -> DriftOutlook:
     """Return the outlook of a NodePool. ``lives`` are its nodes in a forecast, if there is one."""
-    budgets, pool, now = drift_budgets_of(disruption), obs.pool, obs.now
+    budgets = drift_budgets_of(disruption)
+    pool = obs.pool
+    now = obs.now
     policy = resolve_governance(obs.policies, pool.labels).policy
-    has_drift, holds = any(claim.drifted for claim in obs.claims), []
+    has_drift = any(claim.drifted for claim in obs.claims)
+    holds = []
     if policy and has_drift:
         holds = [
             *policy_held_by(policy, now, suspended=obs.settings.suspended),

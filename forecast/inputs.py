@@ -34,7 +34,8 @@ def pools_lacking_claims(
     pools: Iterable[Pool], claims: Iterable[Claim], node_pool_labels: Iterable[str] = ()
 ) -> list[str]:
     """Return the NodePools that have more nodes than ``claims``, by their status or by the Nodes' labels."""
-    counts, nodes = Counter(claim.pool for claim in claims), Counter(node_pool_labels)
+    counts = Counter(claim.pool for claim in claims)
+    nodes = Counter(node_pool_labels)
     return [p.name for p in pools if max(p.used.get("nodes", 0), nodes[p.name]) > counts[p.name]]
 
 

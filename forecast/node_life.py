@@ -99,7 +99,8 @@ class NodeLife:
         return self._longer_by(ZERO)
 
     def _longer_by(self, extra: timedelta) -> Change | None:
-        pool, schedule = self.timetable.pool, self.timetable.schedule
+        pool = self.timetable.pool
+        schedule = self.timetable.schedule
         extra += schedule.max_rotation_time + min(schedule.shortest, _MAX_WINDOW_SHARE)
         life = ceil((self.expire_after + extra) / _HOUR) * _HOUR
         drained = life + (duration_or_none(pool.termination_grace_period) or ZERO)
@@ -113,7 +114,8 @@ class NodeLife:
         return replace(self.timetable.policy, age_threshold=None, by_calendar=True)
 
     def _changes(self) -> Iterator[Change]:
-        policy, pool = self._on_calendar, self.timetable.pool
+        policy = self._on_calendar
+        pool = self.timetable.pool
         yield self._test([], policy, pool)
         if self.longer_life:
             yield self.longer_life
@@ -154,7 +156,9 @@ class NodeLife:
 
 def node_life_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -> NodeLife | None:
     """Return the life of the NodePool's new nodes, or None if they are not rotated or outlive a year."""
-    policy, pool, life = timetable.policy, timetable.pool, timetable.schedule.expire_after
+    policy = timetable.policy
+    pool = timetable.pool
+    life = timetable.schedule.expire_after
     if not life or life > HORIZON or fatal_findings(policy, pool, timetable.schedule):
         return None
     return NodeLife(timetable, claims, now, life, _average_life(policy, pool, now))
@@ -168,7 +172,8 @@ def format_life(life: timedelta) -> str:
 
 def _average_life(policy: Policy, pool: Pool, now: datetime) -> timedelta:
     timetable = Timetable(replace(policy, exclusions=()), pool, now)
-    life, births = timetable.schedule.expire_after or HORIZON, [timetable.calendar.first_open(now)]
+    life = timetable.schedule.expire_after or HORIZON
+    births = [timetable.calendar.first_open(now)]
     while len(births) <= _MAX_GENERATIONS and births[-1] - births[0] < HORIZON * 0.9:
         born = births[-1]
         births.append(min(timetable.planned_start(timetable.new_node(born), born), born + life))

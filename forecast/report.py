@@ -229,7 +229,8 @@ def _graceful_drain_notes(fleet: Fleet, comparison: Comparison) -> Iterator[str]
 def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
     """Yield a fatal finding for each halt, and a warning for each broken workload or drift loop."""
     for each in plan.pools:
-        pool, policy = each.pool, each.policy
+        pool = each.pool
+        policy = each.policy
         if policy is None:
             continue
         if each.halt is not None:

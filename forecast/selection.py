@@ -72,7 +72,8 @@ def select(
 
 
 def _unknown(flag: str, kind: str, name: str, known: Iterable[str]) -> SelectionError:
-    name, names = name[:_MAX_NAME_LENGTH], sorted(known)
+    name = name[:_MAX_NAME_LENGTH]
+    names = sorted(known)
     listed = ", ".join(map(repr, closest_names(name, names)))
     hint = f"The closest names are {listed}." if names else f"The input contains no {kind}."
     return SelectionError(flag, f"There is no {kind} named {name!r}. {hint}")
@@ -154,7 +155,9 @@ def _pools_of(report: Report, selection: Selection) -> set[str]:
 
 def narrow(report: Report, selection: Selection) -> Report:
     """Return the report with only the nodes, findings and measures that concern the selection."""
-    pools, workload, windows = _pools_of(report, selection), selection.workload, selection.windows
+    pools = _pools_of(report, selection)
+    workload = selection.workload
+    windows = selection.windows
     hosts = None if workload is None else {claim.name for claim in _claims_of(report, workload)}
 
     def keeps(life: SimulatedNode) -> bool:
@@ -169,7 +172,8 @@ def narrow(report: Report, selection: Selection) -> Report:
         end = windows[life.claim.pool].end if life.claim.pool in windows else selection.until
         return life.turn is not None and life.turn < end
 
-    plan, alone = _narrow(report.plan, pools, keeps), _narrow(report.alone, pools, keeps)
+    plan = _narrow(report.plan, pools, keeps)
+    alone = _narrow(report.alone, pools, keeps)
     if windows is not None:
         plan = replace(plan, pools=[replace(p, windows=p.windows[:1]) for p in plan.pools])
     governing = {

@@ -92,7 +92,8 @@ def why_not_rotated(age: NodeAge, archive: Archive) -> Iterator[AgeCause]:
     if age.blocked_by is not None and not (
         failed and age.blocked_by.reason == Reason.ROTATION_FAILED
     ):
-        reason, message = age.blocked_by.reason, age.blocked_by.message
+        reason = age.blocked_by.reason
+        message = age.blocked_by.message
         yield AgeCause(reason, describe_blocker(reason), message and causes.with_period(message))
 
 
@@ -111,7 +112,8 @@ def _why_not_seen(age: NodeAge, passed: datetime, archive: Archive) -> Iterator[
 
 def _why_not_gone(age: NodeAge, created: datetime, passed: datetime) -> Iterator[AgeCause]:
     """Yield exactly one cause, which explains why the node's expiry did not keep it within the limit."""
-    expires, drained = age.node.expires_at, age.drain_started_at
+    expires = age.node.expires_at
+    drained = age.drain_started_at
     if _expires_by(age, passed) and (drained is None or (expires or drained) <= drained):
         if drained is None and age.state == RUNNING:
             yield AgeCause(

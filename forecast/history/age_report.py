@@ -119,8 +119,10 @@ class AgeReport:
     def _age_answer(self) -> str:
         if self.limit is None:
             return f"{self.oldest or 'No node is known.'} Add --max-age to check a limit."
-        limit, total = format_human_duration(self.limit), counted(len(self.rows), "node")
-        over, unsure = self.verdicts[Verdict.OVER], self.verdicts[Verdict.UNKNOWN]
+        limit = format_human_duration(self.limit)
+        total = counted(len(self.rows), "node")
+        over = self.verdicts[Verdict.OVER]
+        unsure = self.verdicts[Verdict.UNKNOWN]
         if over:
             running = (row.age for row in self.findings if row.age.state == RUNNING)
             alive = sum(age.verdict(self.limit) is Verdict.OVER for age in running)
@@ -152,7 +154,8 @@ class AgeReport:
 
     def summary(self) -> Iterator[str]:
         """Yield sentences with the period, the numbers of nodes, and the share rotated inside a window."""
-        ended, scope = self.ended.total(), self._scope
+        ended = self.ended.total()
+        scope = self._scope
         if self.images:
             yield from self.images.summary()
         if not self.is_about_ages:
@@ -247,7 +250,8 @@ def _cause(
         cause = cause_of(age, limit, archive)
         label = "The node also runs the image."
     elif images and on_image in {Verdict.OVER, Verdict.UNKNOWN}:
-        cause, label = images.cause(age), "The node runs the image."
+        cause = images.cause(age)
+        label = "The node runs the image."
     else:
         return None
     is_labelled = limit is not None and on_image is Verdict.OVER

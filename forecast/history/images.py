@@ -69,7 +69,8 @@ class ImageUse:
             return (
                 f"No node{scope} runs image {self.image}, and the history has no node that ran it."
             )
-        last, when = self.last, f"at {period.moment(self.last.ended_by)}"
+        last = self.last
+        when = f"at {period.moment(self.last.ended_by)}"
         if last.seen_at < last.ended_by:
             when = f"between {period.minute(last.seen_at)} and {period.moment(last.ended_by)}"
         which = "last" if self.is_last_certain else "last known"
@@ -149,7 +150,8 @@ class ImageQuestion:
 
     def _is_requested(self, age: NodeAge) -> bool:
         fleet = self.archive.fleet
-        pool, claim = fleet.node_pools.get(age.pool), fleet.claims.get(age.node.node_claim)
+        pool = fleet.node_pools.get(age.pool)
+        claim = fleet.claims.get(age.node.node_claim)
         return bool(pool and claim and (claim.deleting or is_requested(pool, claim)))
 
     def _is_launched(self, age: NodeAge) -> bool:
@@ -253,7 +255,8 @@ def _images_in_use(ages: Sequence[NodeAge]) -> Counter[str]:
 
 def _is_form_of(given: str, image: str) -> bool:
     """Return whether ``given`` is the image's ID in another case, or with one end cut off."""
-    given, image = given.casefold().rstrip(".\u2026"), image.casefold()
+    given = given.casefold().rstrip(".\u2026")
+    image = image.casefold()
     return image.startswith(given) or image.endswith(given)
 
 

@@ -19,7 +19,8 @@ class PoolIncident(NamedTuple):
 
     def describe(self, period: Period) -> str:
         """Return sentences that say what happened, as far as it had happened by the end of the period."""
-        incident, at = self.incident, period.minute(self.incident.at)
+        incident = self.incident
+        at = period.minute(self.incident.at)
         if incident.type != HALTED:
             return f"{at}: {incident.message}"
         halted = f"{at}: NodePool {self.pool} was halted"

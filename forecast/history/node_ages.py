@@ -126,7 +126,8 @@ def known_nodes(archive: Archive, now: datetime) -> Iterator[NodeAge]:
     )
     uids: dict[str, list[str]] = {}
     for age in (age for source in sources for age in source):
-        name, uid = age.node.node_claim, age.node.uid
+        name = age.node.node_claim
+        uid = age.node.uid
         if not any(is_same_uid(name, uid, other) for other in uids.setdefault(name, [])):
             uids[name].append(uid)
             yield age
@@ -141,7 +142,8 @@ def _cut(age: NodeAge, until: datetime) -> NodeAge:
 
 
 def _from_record(record: RotationRecord) -> NodeAge:
-    times, node = record.times, record.node
+    times = record.times
+    node = record.node
     if node.created_at is None and node.age_seconds is not None:
         lived = min(node.age_seconds, times.ended_at.timestamp())
         node = replace(node, created_at=times.ended_at - timedelta(seconds=max(lived, 0)))

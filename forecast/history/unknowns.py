@@ -215,9 +215,11 @@ def _gaps_of(
     inventory: NodeInventory, archive: Archive, period: Period
 ) -> Iterator[tuple[str, PoolGap]]:
     """Yield the gaps with their real starts, because a hidden node can be older than the period."""
-    pool, pruned = inventory.node_pool, inventory.pruned_before
+    pool = inventory.node_pool
+    pruned = inventory.pruned_before
     for gap in declared_gaps(inventory, EPOCH, period.until):
-        since, until = gap.since, gap.until or period.until
+        since = gap.since
+        until = gap.until or period.until
         if gap.cause == model.NOT_RECORDING:
             # Before any history began, NodePools that no longer exist may also have had nodes.
             if archive.observed and archive.observed[0].since <= period.since:
@@ -245,7 +247,8 @@ def _with_earlier_outage(gap: PoolGap, archive: Archive) -> PoolGap:
 
 def _longest_unobserved(gap: PoolGap, observed: Iterable[Interval]) -> timedelta:
     """Return the longest part of the gap that none of the sorted intervals covers."""
-    longest, covered = timedelta(0), gap.since
+    longest = timedelta(0)
+    covered = gap.since
     for interval in observed:
         longest = max(longest, min(interval.since, gap.until) - covered)
         covered = max(covered, interval.until)
@@ -345,7 +348,8 @@ def _missing_attempts(archive: Archive, period: Period) -> Iterator[Unknown]:
     for record in archive.records:
         if (record.attempt or 1) == 1 or record.times.ended_at not in period:
             continue
-        node, inventory = record.node, archive.inventories.get(record.node_pool)
+        node = record.node
+        inventory = archive.inventories.get(record.node_pool)
         own = archive.records_of(node.node_claim, node.uid)
         numbers = {each.attempt for each in own if each.attempt}
         # The first attempts of a node that is older than the history were never expected to have records.

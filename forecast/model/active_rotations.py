@@ -38,10 +38,12 @@ class ActiveRotation:
 
 def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
     """Return the NodePool's rotations that are in progress, ordered by start time."""
-    lanes, rotations = {lane.anchor: lane for lane in obs.pool.active_lanes}, []
+    lanes = {lane.anchor: lane for lane in obs.pool.active_lanes}
+    rotations = []
     untracked = Lane(mode=obs.pool.lanes[0].mode)
     for claim in obs.claims:
-        lane, deleted = lanes.get(claim.name, untracked), claim.deleting_since
+        lane = lanes.get(claim.name, untracked)
+        deleted = claim.deleting_since
         # A NodeClaim is being rotated if one of the NodePool's active-rotation annotations names it. A
         # NodeClaim that noderotation has deleted also counts while it drains, even without the annotation.
         if (

@@ -32,8 +32,11 @@ class AheadPredictor:
     """Tracks the plan for the early rotations of one simulated NodePool that has ``rotateAhead``."""
 
     def __init__(self, state: SimulatedPool, *, quick: bool) -> None:
-        self.plan, self._quick = NOTHING_AHEAD, quick
-        self._state, self._policy, self._until = state, state.policy, state.pool.ahead_until
+        self.plan = NOTHING_AHEAD
+        self._quick = quick
+        self._state = state
+        self._policy = state.policy
+        self._until = state.pool.ahead_until
         self._nodes: dict[str, SimulatedNode] = {}
         self._demands: dict[str, tuple[Claim, OrderKey, Demand]] = {}
         self._demands_of: tuple[date, Exclusion | None] | None = None
@@ -82,8 +85,10 @@ class AheadPredictor:
         self._nodes = {name: node for name, node in self._nodes.items() if node.turn is None}
         # A due time depends on the present only through the date and the exclusions.
         present = (now.date(), active_exclusion(policy, now))
-        known, self._demands = self._demands if present == self._demands_of else {}, {}
-        self._demands_of, builder = present, DemandBuilder(timetable, now)
+        known = self._demands if present == self._demands_of else {}
+        self._demands = {}
+        self._demands_of = present
+        builder = DemandBuilder(timetable, now)
         rotating = self._state.in_progress
         for claim in (node.claim for node in self._nodes.values() if node not in rotating):
             entry = known.get(claim.name)
@@ -101,7 +106,8 @@ class AheadPredictor:
                 for node in contested[:MAX_KNOWN_LOADS]
             }
             backlog = backlog.with_loads(loads_of([node.claim for node in contested], loads))
-        self.plan, self._reusable_until = plan_ahead(backlog, self._until), None
+        self.plan = plan_ahead(backlog, self._until)
+        self._reusable_until = None
         if self._quick or len(demands) > _LARGE_POOL:
             times = self.plan.times
             self._turns = backlog.turns_with(times) if times else backlog.turns

@@ -35,7 +35,9 @@ def build_alone(fleet: Fleet, now: datetime, assumed: Assumptions, only: str | N
     span = assumed.span
     while span > TICK and _size(fleet, pools, span) > MAX_ATTEMPTS_AND_EXPIRIES:
         span = span // TICK // 2 * TICK
-    until, events, results = now + span, EventQueue(now), []
+    until = now + span
+    events = EventQueue(now)
+    results = []
     karpenter = KarpenterDrift(replace(fleet, graceful_drain=False), events, assumed)
     for pool, nodes in pools:
         unrotated = UnrotatedLives(pool, karpenter, Cause(causes.KARPENTER_ALONE))

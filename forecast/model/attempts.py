@@ -41,8 +41,10 @@ class AttemptPredictor:
 
     def __init__(self, obs: Observation, policy: Policy, assumed: Assumptions) -> None:
         self.surge_time = assumed.surge_time(policy)
+        self._policy = policy
+        self._assumptions = assumed
         # No predicted end is earlier than the start of the forecast, even for an overdue attempt.
-        self._policy, self._assumptions, self._forecast_start = policy, assumed, obs.now
+        self._forecast_start = obs.now
         self._freeze_end = obs.pool.freeze if isinstance(obs.pool.freeze, datetime) else obs.now
         self._obs = obs
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
@@ -75,7 +77,8 @@ class AttemptPredictor:
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
         # The hazards are checked again before the delete.
-        policy, now = self._policy, self._forecast_start
+        policy = self._policy
+        now = self._forecast_start
         hazards = node.load.hazards_at(now)
         last_chance = bool(hazards) and is_last_chance(
             policy, rotation.lane, rotation.claim, hazards, now
@@ -83,7 +86,8 @@ class AttemptPredictor:
         blocked = bool(
             blocking_hazard(hazards, policy, rotation.claim, now, last_chance=last_chance)
         )
-        fails, pull = node.has_unmovable_pods or blocked, current_pull(rotation.claim)
+        fails = node.has_unmovable_pods or blocked
+        pull = current_pull(rotation.claim)
         if rotation.deregistered is not None and not fails:
             deleted = self._deregistered_at(node, rotation.deregistered)
             deleted = max(deleted, now, self._freeze_end)

@@ -47,7 +47,8 @@ def without_short_jobs(
     fleet: Fleet, obs: Observation, policy: Policy, nodes: Iterable[str], job_time: timedelta | None
 ) -> Fleet:
     """Return the cluster without the named Nodes' awaited Pods that end within ``closeBefore`` of closing."""
-    jobs, rest = policy.jobs or Jobs(), {}
+    jobs = policy.jobs or Jobs()
+    rest = {}
     closed = {node.name: closed_since(node) for node in obs.nodes}
     for name in nodes:
         end = add_clamped(closed.get(name) or obs.now, jobs.close_before)
@@ -63,7 +64,9 @@ class ClosingPredictor:
     """Tracks the places that ``maxClosedNodes`` allows in one simulated NodePool."""
 
     def __init__(self, obs: Observation, jobs: Jobs) -> None:
-        self._now, self._lead, self._can_close = obs.now, jobs.close_before, can_add_nodes(obs.pool)
+        self._now = obs.now
+        self._lead = jobs.close_before
+        self._can_close = can_add_nodes(obs.pool)
         freeze = obs.pool.freeze
         begin = max(obs.now, freeze) if isinstance(freeze, datetime) else obs.now
         # A heap of the times from which each place is free.

@@ -41,7 +41,9 @@ class SimulatedPool:
     """
 
     def __init__(self, obs: Observation, policy: Policy, clock: EventQueue) -> None:
-        self.policy, self._obs, self._clock = policy, obs, clock
+        self.policy = policy
+        self._obs = obs
+        self._clock = clock
         # The forecast replaces nodes one for one, so a static NodePool never waits for its full size.
         self._pool = replace(without_rotations(obs.pool), replicas=0)
         numbers = {*range(1, policy.parallelism + 1), *(lane.number for lane in obs.pool.lanes)}
@@ -60,7 +62,8 @@ class SimulatedPool:
         for node, number in self.in_progress.items():
             if number and not self.lanes[number].delete_decided and self._is_deleted(node):
                 self.lanes[number] = replace(self.lanes[number], delete_decided=True)
-        pool, lanes = self._pool, tuple(self.lanes.values())
+        pool = self._pool
+        lanes = tuple(self.lanes.values())
         if (lanes, self.awaited, self.last_failure_at) != (
             pool.lanes,
             pool.awaited,
@@ -74,16 +77,19 @@ class SimulatedPool:
     @property
     def claims(self) -> Mapping[str, Claim]:
         """The NodeClaims that exist now, by name."""
-        claims, now = self._claims, self._clock.now
+        claims = self._claims
+        now = self._clock.now
         for node, ready_at in tuple(self._ready_at.items()):
             if ready_at <= now:
                 self.update(node)
             elif claims[node.claim.name].ready:
                 claims[node.claim.name] = replace(node.claim, ready=False)
         for node in self.in_progress:
-            attempt, deleted = node.attempts[-1], self._is_deleted(node)
+            attempt = node.attempts[-1]
+            deleted = self._is_deleted(node)
             state = ClaimState.DRAINING if deleted else ClaimState.PENDING
-            known, successor = claims[node.claim.name], self._successor_of(node)
+            known = claims[node.claim.name]
+            successor = self._successor_of(node)
             if (known.state, known.surge_claim) != (state, successor):
                 claims[node.claim.name] = replace(
                     node.claim,
@@ -122,7 +128,8 @@ class SimulatedPool:
 
     def next_progress(self) -> datetime | None:
         """Return when a node next turns Ready, or a surge ends or starts to count as slow."""
-        attempts, slow = [n.attempts[-1] for n in self.in_progress], usual_surge_time(self.policy)
+        attempts = [n.attempts[-1] for n in self.in_progress]
+        slow = usual_surge_time(self.policy)
         times = (
             *self._ready_at.values(),
             *(at for each in attempts for at in (each.ready_at, each.deleted)),
@@ -153,7 +160,8 @@ class SimulatedPool:
         self.update(node)
         if number is None:
             return None
-        lane, now = self.lanes[number], self._clock.now
+        lane = self.lanes[number]
+        now = self._clock.now
         rotated = Lane(number, last_rotation_at=now, last_workloads=lane.reserved)
         self.lanes[number] = _freed(lane) if node.rotation is None else rotated
         return lane
@@ -172,8 +180,11 @@ class SimulatedCluster(CachingReader):
         self.simulated_pools: dict[str, SimulatedPool] = {}
         self.simulated_nodes: dict[str, SimulatedNode] = {}
         """All nodes of the simulation, by NodeClaim name. A future Node has its NodeClaim's name."""
-        self.pool, self.pools, self.claim = self._pool, self._pools, self._claim
-        self.node, self.pods_on = self._node, self._pods_on
+        self.pool = self._pool
+        self.pools = self._pools
+        self.claim = self._claim
+        self.node = self._node
+        self.pods_on = self._pods_on
         # The forecast assumes that every Pod finds a node.
         self.unscheduled_pods = lambda *_: ()
 

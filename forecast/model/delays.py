@@ -41,14 +41,16 @@ class Delays:
         """
         if self._cause is not None:
             self._seconds_by_cause[self._cause] += int((now - self._cause_since).total_seconds())
-        self._cause, self._cause_since = cause, now
+        self._cause = cause
+        self._cause_since = now
 
     def why_waited(self, node: SimulatedNode, now: datetime) -> Cause:
         """Return what has kept the node from being rotated so far: its own blocker, or the longest delay."""
         skip = self.last_skips.get(node)
         if skip is not None and skip.until is None and skip.reason.traits.delay is Delay.OWN:
             return causes.cause_of_blocker(skip)
-        delay, hazards = self._longest(node, now), node.load.hazards_at(now)
+        delay = self._longest(node, now)
+        hazards = node.load.hazards_at(now)
         if not hazards:
             return delay
         if queued_for(self._policy, node.claim, hazards, node.due or now).not_before == NEVER:

@@ -38,7 +38,9 @@ def demand_per_window(
     obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode], assumed: Assumptions
 ) -> Iterator[WindowDemand]:
     """Yield, for each maintenance window, how many nodes need rotation and how many rotations fit."""
-    now, until, pool = obs.now, obs.now + assumed.span, obs.pool
+    now = obs.now
+    until = obs.now + assumed.span
+    pool = obs.pool
     queued = [node for node in nodes if node.due is not None and node.skip_cause is None]
     due_nodes = [node for node in queued if node.trigger != "Ahead"]
     early = sorted(node.turn for node in queued if node.turn and node.is_rotated_early)
@@ -57,7 +59,8 @@ def demand_per_window(
     # Each result covers one occurrence of a window, from opening to closing. If the maintenance windows
     # never close, each day counts as one occurrence.
     for window in split_long_occurrences(occurrences(policy.windows, now, until)):
-        start, end = max(window.start, now), min(window.end, until)
+        start = max(window.start, now)
+        end = min(window.end, until)
         if start < end:
             allowed = time_outside(exclusions, start, window.end)
             usable = time_outside(exclusions, min(max(start, freeze_end), window.end), window.end)

@@ -36,7 +36,8 @@ def effects_of(
     effects = {drain.life: DrainEffect(drain.end, []) for drain in drains}
     for workload, own in moves.items():
         for move in own:
-            drain, gone = move.drain, move.left or NEVER
+            drain = move.drain
+            gone = move.left or NEVER
             effect = effects[drain.life]
             if move.how in {"forced", "stuck"}:
                 effect.has_protected_pod = True
@@ -77,9 +78,12 @@ def extra_node_time(
             # Karpenter provisions no node for a Pod that it cannot evict.
             launch = min(effect.stops, default=NEVER)
         periods.append((launch, effect.end))
-    total, counted_until = ZERO, now
+    total = ZERO
+    counted_until = now
     for start, end in periods:
-        begin, stop = max(start, counted_until), min(end or until, until)
+        begin = max(start, counted_until)
+        stop = min(end or until, until)
         if begin < stop:
-            total, counted_until = total + (stop - begin), stop
+            total = total + (stop - begin)
+            counted_until = stop
     return total

@@ -46,7 +46,8 @@ def drains_of(lives: Iterable[SimulatedNode], plan: Plan, policy: Policy | None)
     policy = policy or DEFAULT_POLICY
     provisioning = plan.assumed.surge_time(policy)
     for life in lives:
-        begin, grace = life.deleted_at, life.claim.termination_grace_period
+        begin = life.deleted_at
+        grace = life.claim.termination_grace_period
         # A drain that is already in progress is not part of the forecast.
         if begin is None or life.claim.deleting or (life.turn or begin) >= plan.until:
             continue

@@ -52,7 +52,9 @@ class KarpenterDrift:
     """Karpenter's drift handling in all NodePools. A fleet without Drifted nodes costs nothing."""
 
     def __init__(self, fleet: Fleet, events: EventQueue, assumed: Assumptions) -> None:
-        self.fleet, self.events, self.assumed = fleet, events, assumed
+        self.fleet = fleet
+        self.events = events
+        self.assumed = assumed
         self.evictions = Evictions(fleet, events.now, assumed.job_time)
         self._pools: dict[str, _DriftingPool] = {}
         self.limits: dict[str, NodeLimit] = {}
@@ -79,7 +81,8 @@ class KarpenterDrift:
 
         Return when the NodePool's limit allows the new node, or None if it never does.
         """
-        pool, is_limited = self._pools.get(node.claim.pool), node.claim.pool in self.limits
+        pool = self._pools.get(node.claim.pool)
+        is_limited = node.claim.pool in self.limits
         if pool is None or node.claim.deleting:
             return self.events.now
         affected = self._pools.values() if is_limited else (pool,)
@@ -96,9 +99,13 @@ class _DriftingPool:
     def __init__(
         self, karpenter: KarpenterDrift, pool: Pool, drifted: list[SimulatedNode], lives: Lives
     ) -> None:
-        fleet, now = karpenter.fleet, karpenter.events.now
-        self._fleet, self._events, self._evictions = fleet, karpenter.events, karpenter.evictions
-        self._pool, self._lives = without_surge_usage(fleet.observation(pool, now)).pool, lives
+        fleet = karpenter.fleet
+        now = karpenter.events.now
+        self._fleet = fleet
+        self._events = karpenter.events
+        self._evictions = karpenter.evictions
+        self._pool = without_surge_usage(fleet.observation(pool, now)).pool
+        self._lives = lives
         self._budgets = drift_budgets_of(fleet.disruptions.get(pool.name))
         policy = resolve_governance(fleet.policies, pool.labels).policy or DEFAULT_POLICY
         self._provisioning = karpenter.assumed.surge_time(policy)
@@ -107,14 +114,17 @@ class _DriftingPool:
         self._tenants = {c.name: list(self._evictions.tenants_of(c, policy.safety)) for c in claims}
         # Real nodes run DaemonSets, so if there is no Pod at all, the input leaves the Pods out.
         self._always_replaces = pool.static or not any(fleet.pods_on(c.node_name) for c in claims)
-        self._busy_until, self._standstill = now, ""
+        self._busy_until = now
+        self._standstill = ""
         self._capacity = NewCapacity()
         self._ranges = StartRanges()
         self._limits = karpenter.limits
         self._confined: dict[str, set[str]] = {}
         self._looks: set[datetime] = set()
         # The NodeClaims that exist, those that are initialized, and those that use up the budget.
-        self._claims, self._initialized, self._disrupted = set[str](), set[str](), set[str]()
+        self._claims = set[str]()
+        self._initialized = set[str]()
+        self._disrupted = set[str]()
         newest = max((claim.created for claim in claims), default=now)
         for claim in claims:
             self._add_existing(claim, newest)
@@ -125,7 +135,8 @@ class _DriftingPool:
     def _add_existing(self, claim: Claim, newest: datetime) -> None:
         if any(each[:2] == ("InstanceTerminating", "True") for each in claim.conditions):
             return
-        now, node = self._events.now, self._fleet.node(claim.node_name)
+        now = self._events.now
+        node = self._fleet.node(claim.node_name)
         self._claims.add(claim.name)
         if not claim.initialized:
             if is_starting(claim, now) and not claim.deleting:
@@ -171,7 +182,8 @@ class _DriftingPool:
         self._looks.discard(now)
         allowed, until = self._budgets.allowance(len(self._initialized), now)
         self._explain_standstill(allowed)
-        postponed, pause = 0, self._pause()
+        postponed = 0
+        pause = self._pause()
         for node in tuple(self.waiting):
             free_at, why = self._blocker(node)
             if free_at <= now and allowed <= len(self._disrupted):
@@ -259,7 +271,8 @@ class _DriftingPool:
 
     def _blocker(self, node: SimulatedNode) -> tuple[datetime, str]:
         """Return until when Karpenter skips the node, whatever the budgets allow, and why."""
-        claim, now = node.claim, self._events.now
+        claim = node.claim
+        now = self._events.now
         if claim.name not in self._initialized:
             return NEVER, "the node is not initialized"
         if (real := self._fleet.node(claim.node_name)) and real.opted_out:
@@ -284,7 +297,9 @@ class _DriftingPool:
         return f"a new node would exceed the NodePool's limit for {over[0]}" if over else ""
 
     def _replace(self, node: SimulatedNode) -> None:
-        now, moves_from, name = self._events.now, self._moves_from(node), node.claim.name
+        now = self._events.now
+        moves_from = self._moves_from(node)
+        name = node.claim.name
         del self.waiting[node]
         self._disrupted.add(name)
         node.drift_blocker = ""
@@ -295,7 +310,8 @@ class _DriftingPool:
             self._events.schedule_at(now + TICK, partial(self._remove, name))
             self._lives.replace_node(node, None)
             return
-        ready_at, is_movable = now + self._provisioning, moves_from <= now
+        ready_at = now + self._provisioning
+        is_movable = moves_from <= now
         deleted = max(min(ready_at, node.deadline or NEVER), now) if is_movable else now
         end, created = self._drain(node, deleted)
         has_capacity = is_movable and deleted == ready_at
@@ -310,7 +326,8 @@ class _DriftingPool:
 
     def record_end(self, node: SimulatedNode) -> datetime:
         """Let the drain of an expiry or rotation use up the budget. Return when the new node is created."""
-        now, name = self._events.now, node.claim.name
+        now = self._events.now
+        name = node.claim.name
         self.waiting.pop(node, None)
         self._ranges.earliest.pop(node, None)
         deleted = max(node.deleted_at or now, now)
@@ -321,7 +338,9 @@ class _DriftingPool:
 
     def _drain(self, node: SimulatedNode, start: datetime) -> tuple[datetime, datetime]:
         """Simulate a drain. Return when it ends and when the new node is created, which may be NEVER."""
-        claim, tenants, now = node.claim, self._tenants_of(node), self._events.now
+        claim = node.claim
+        tenants = self._tenants_of(node)
+        now = self._events.now
         usual = max(self._drain_time(claim.termination_grace_period), TICK)
         end = self._evictions.drain_end(claim, tenants, start, usual)
         limit = self._limits.get(claim.pool)

@@ -61,14 +61,17 @@ class Evictions:
     """The Pods on the existing nodes, and the evictions that have used up each PDB so far."""
 
     def __init__(self, fleet: Fleet, now: datetime, job_time: timedelta | None) -> None:
-        self._fleet, self._now, self._job_time = fleet, now, job_time
+        self._fleet = fleet
+        self._now = now
+        self._job_time = job_time
         self._pdbs: dict[tuple[str, str], Budget] = {}
         self._gaps = defaultdict[tuple[str, str], list[tuple[datetime, datetime]]](list)
         """For each PDB, when each evicted Pod is Ready again and when it left, in order."""
 
     def tenants_of(self, claim: Claim, safety: Safety) -> Iterator[Tenant]:
         """Yield the running Pods of an existing node."""
-        fleet, now = self._fleet, self._now
+        fleet = self._fleet
+        now = self._now
         for pod in fleet.pods_on(claim.node_name):
             if pod.deleting or pod.phase in FINISHED_PHASES or pod.surge_for:
                 continue
@@ -80,7 +83,8 @@ class Evictions:
                 finishes = expected_end(fleet, pod, now, self._job_time)
             until = moves_from = now
             if blocker := do_not_disrupt_blocker(pod, now):
-                blocker, until = f"{pod.key} ({blocker})", _protection_end(pod, now)
+                blocker = f"{pod.key} ({blocker})"
+                until = _protection_end(pod, now)
                 moves_from = until
             refusals = (
                 describe_blocking_pods((replace(pod, do_not_disrupt=None),), pdbs, now)
@@ -89,7 +93,8 @@ class Evictions:
             )
             if refusals:
                 is_drained = bool(blocker) or not self._opens_in_drain(pdbs, pod, safety)
-                blocker, until = refusals[0], NEVER
+                blocker = refusals[0]
+                until = NEVER
                 if len(pdbs) > 1 or not pdbs[0].opens_with_more_pods:
                     moves_from = NEVER
             yield Tenant(
@@ -161,7 +166,8 @@ class Evictions:
         usual: timedelta,
     ) -> list[datetime]:
         """Record a drain, and return when each Pod leaves, which may be NEVER."""
-        limit, departures = _forced_end(claim, start), []
+        limit = _forced_end(claim, start)
+        departures = []
         for each in tenants:
             forced = NEVER if limit == NEVER else max(add_clamped(limit, -each.pod.grace), start)
             # A Pod that is still on its node has yet to leave, even if the drain began in the past.

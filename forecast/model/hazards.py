@@ -123,7 +123,8 @@ class HazardPredictor:
     """Predicts which hazards each node of one simulated NodePool has, and when its last chance begins."""
 
     def __init__(self, policy: Policy, closing: ClosingPredictor | None) -> None:
-        self._policy, self._closing = policy, closing
+        self._policy = policy
+        self._closing = closing
         self._degraded: list[tuple[frozenset[str], datetime]] = []
         self._last_chances: dict[object, tuple[Sequence[Queued], dict[str, datetime]]] = {}
 

@@ -40,7 +40,8 @@ def expected_end(fleet: Fleet, pod: Pod, now: datetime, rest: timedelta | None) 
     Without an estimate, the Pod runs until its ``activeDeadlineSeconds``. Without that field too, the Pod
     runs until its timed ``do-not-disrupt`` ends, or else for as long again as it has already run.
     """
-    limit, period = latest_end(fleet, pod), protection_period(pod)
+    limit = latest_end(fleet, pod)
+    period = protection_period(pod)
     if rest is None and limit is None:
         age = now - pod.started if isinstance(pod.started, datetime) else ZERO
         rest = period - age if period and period > age else max(age, SHORTEST_REST)

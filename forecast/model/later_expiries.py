@@ -30,7 +30,8 @@ def mark_later_expiries(
     The simulation is repeated for a longer period only if such a node is already waiting for its rotation,
     or has no maintenance window left.
     """
-    until, doubtful = now + assumed.span, {}
+    until = now + assumed.span
+    doubtful = {}
     for state in states:
         for node in results[state.obs.pool.name]:
             if node.generation or node.turn or node.deadline is None or node.claim.deleting:

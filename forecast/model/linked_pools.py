@@ -28,7 +28,8 @@ def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:
         for other in fleet.pools()
         if other.name != pool.name and resolve_governance(fleet.policies, other.labels).policy
     }
-    linked, unvisited = {pool.name}, [pool]
+    linked = {pool.name}
+    unvisited = [pool]
     while unvisited:
         current = unvisited.pop()
         claims = fleet.observation(current, now).claims

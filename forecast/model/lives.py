@@ -58,7 +58,10 @@ class NodeLives:
         model = self._model
         if node.turn is not None or node in model.state.in_progress:
             return
-        now, pool, claim, timetable = model.now, model.pool, node.claim, model.timetable()
+        now = model.now
+        pool = model.pool
+        claim = node.claim
+        timetable = model.timetable()
         if is_due(timetable, claim, now):
             drifted = not is_due_without_drift(timetable, claim, now)
             node.due = now if node.trigger == "Ahead" else node.due or now
@@ -88,7 +91,9 @@ class NodeLives:
         if node.rotation or node.drift:
             return
         model.events.count_towards_limit()
-        node.missed, node.cause, now = True, self._why_late(node), model.now
+        node.cause = self._why_late(node)
+        node.missed = True
+        now = model.now
         created = model.karpenter.record_end(node)
         model.hazards.record_expiry(node, now, now + model.attempts.surge_time)
         self.replace_node(node, created)
@@ -123,7 +128,8 @@ class NodeLives:
     def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before Karpenter expired it."""
         model = self._model
-        now, obs = model.now, model.obs
+        now = model.now
+        obs = model.obs
         if node.deadline is not None and node.deadline < obs.now:
             return Cause(causes.OVERDUE)
         blocker = pool_blocker(model.situation())
@@ -145,6 +151,7 @@ class NodeLives:
         """Add the new node that Karpenter provisions to replace this node, unless one was already added."""
         model = self._model
         if not node.replaced:
-            node.replaced, now = True, model.now
+            node.replaced = True
+            now = model.now
             successor = successor_of(node, model.pool, now)
             self.add_node(successor, now + model.attempts.surge_time, starting=True)

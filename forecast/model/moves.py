@@ -111,7 +111,8 @@ def tied_moves(moves: Sequence[PodMove]) -> list[PodMove]:
     """Correct the moves of Pods whose replacements cannot start until all of them have left the node."""
     result: list[PodMove] = []
     for _, group in groupby(moves, lambda move: move.drain.life):
-        own, evicted = [], 0
+        own = []
+        evicted = 0
         for move in group:
             # No replacement becomes Ready, so a PDB that is used up does not open again.
             is_blocked = any(evicted >= max(pdb.allowed, 1) for pdb in move.replica.budgets)
@@ -167,11 +168,13 @@ def _pdb_opening(
 
 def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:
     """Return the move of a Pod that can be evicted at ``evicted``, unless Karpenter deletes it earlier."""
-    pod, is_forced = replica.pod, False
+    pod = replica.pod
+    is_forced = False
     if drain.grace is not None:
         deleted = add_clamped(drain.start, max(drain.grace - pod.grace, ZERO))
         if evicted is None or deleted < evicted or pod.grace >= drain.grace:
-            evicted, is_forced = deleted, True
+            evicted = deleted
+            is_forced = True
     if evicted is None:
         return PodMove(replica, drain, "stuck")
     back = add_clamped(max(evicted, drain.capacity_at), POD_START) if pod.controller_kind else None

@@ -73,8 +73,10 @@ def existing_nodes_of(
     situation = Situation(replace(obs, pool=without_rotations(obs.pool)), policy)
     waits = job_waits(snapshot, obs, policy)
     snapshot = without_short_jobs(snapshot, obs, policy, waits, job_time)
-    reservations, surging = Reservations(situation, snapshot), not policy.recreate
-    nodes, moving = [], workloads_in_motion(snapshot)
+    reservations = Reservations(situation, snapshot)
+    surging = not policy.recreate
+    nodes = []
+    moving = workloads_in_motion(snapshot)
     for claim in obs.claims:
         fleet = snapshot.with_pdbs_for_node(claim.node_name)
         mode = Mode.SURGE if surging else Mode.RECREATE

@@ -72,7 +72,8 @@ def outlook_of(
     attempts = (node.attempts[0] for node in waiting if node.attempts)
     first = min(attempts, key=lambda attempt: attempt.start, default=None)
     start = None if first is None else first.start
-    idle, blocker = decision.step is Step.IDLE, governed.pool_blocker
+    idle = decision.step is Step.IDLE
+    blocker = governed.pool_blocker
     # A NodePool that has selected a node and waits for its turn starts at its next sync.
     has_turn = idle and decision.claim is not None and decision.reason is Reason.WORKLOAD_BUSY
     # The simulation starts a rotation at once, so it does not know what the real NodePool waits for.

@@ -81,7 +81,8 @@ def initial_states_of(
         governance = resolve_governance(fleet.policies, pool.labels)
         if governance.kind is not GovernanceKind.NONE and not pool.deleting:
             obs = without_surge_usage(fleet.observation(pool, now))
-            policy, nodes = governance.policy, existing_nodes_of(fleet, obs, job_time)
+            policy = governance.policy
+            nodes = existing_nodes_of(fleet, obs, job_time)
             evidence = Evidence() if policy is None else read_evidence(fleet, obs, policy)
             states.append(InitialPoolState(obs, governance, nodes, evidence, fleet))
     return states
@@ -94,19 +95,16 @@ def build_plan(
 
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many events to simulate.
     """
-    initial_states, until = (
-        initial_states_of(fleet, now, job_time=assumed.job_time),
-        now + assumed.span,
-    )
+    initial_states = initial_states_of(fleet, now, job_time=assumed.job_time)
+    until = now + assumed.span
     results = simulate(initial_states, now, assumed, progress)
     mark_later_expiries(initial_states, results, now, assumed)
-    remedies_by_pool, single_replica_pods = (
-        find_remedies(fleet, initial_states, results, assumed),
-        single_replicas(fleet),
-    )
+    remedies_by_pool = find_remedies(fleet, initial_states, results, assumed)
+    single_replica_pods = single_replicas(fleet)
     pools = []
     for state in initial_states:
-        pool, policy = state.obs.pool, state.governance.policy
+        pool = state.obs.pool
+        policy = state.governance.policy
         all_nodes = sort_by_rotation_time(results[pool.name], until)
         existing = [node for node in all_nodes if not node.generation]
         pools.append(

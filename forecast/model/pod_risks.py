@@ -205,7 +205,8 @@ def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
         return
     slow = (pod for pod in fleet.pods_on(claim.node_name) if pod.grace and pod.grace >= grace)
     for pod in pods_to_drain(pod for pod in slow if not pod.deleting):
-        own, allowed = format_human_duration(pod.grace), format_human_duration(grace)
+        own = format_human_duration(pod.grace)
+        allowed = format_human_duration(grace)
         detail = f"has a grace period of {own}, and its node allows {allowed}"
         yield PodRisk(GRACE_PERIOD_TOO_LONG, pod, claim, detail)
 
@@ -217,7 +218,8 @@ def _outage_risks(
     side = comparison.expected
     for workload, outage in {each.workload: each for each in reversed(side.outages)}.items():
         move = next(each for each in side.moves[workload] if each.left == outage.start)
-        pod, claim = move.replica.pod, move.replica.claim
+        pod = move.replica.pod
+        claim = move.replica.claim
         if claim is None or pod.controller_kind != "ReplicaSet":
             continue
         protection = comparison.protections[workload]
@@ -242,7 +244,8 @@ def _one_node_risks(fleet: Fleet, workload: Workload, comparison: Comparison) ->
     ready = [each for each in comparison.replicas[workload] if each.pod.ready]
     if workload.finite or len(ready) <= 1 or len({each.pod.node_name for each in ready}) > 1:
         return
-    pod, claim = ready[0].pod, ready[0].claim
+    pod = ready[0].pod
+    claim = ready[0].claim
     if claim is not None and (tie := comparison.ties.get(workload)):
         yield PodRisk(REPLICAS_TIED_TO_NODE, pod, claim, f"is tied to the other replicas by {tie}")
         return
@@ -307,6 +310,7 @@ def _may_interrupt(fleet: Fleet, plan: Plan, policy: Policy | None, move: PodMov
     if move.left is None or is_let_finish(policy, move):
         return False
     # Only a limit or the user's own estimate shows that the Pod finishes in time. A guess does not.
-    pod, rest = move.replica.pod, plan.assumed.job_time
+    pod = move.replica.pod
+    rest = plan.assumed.job_time
     is_known = rest is not None or latest_end(fleet, pod) is not None
     return not is_known or expected_end(fleet, pod, plan.now, rest) > move.left

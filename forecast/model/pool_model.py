@@ -49,7 +49,9 @@ class PoolModel:
         world: World,
         sync: Callable[[], None],
     ) -> None:
-        self.obs, self.pool, self.policy = obs, obs.pool, policy
+        self.obs = obs
+        self.pool = obs.pool
+        self.policy = policy
         self.events, self.cluster, self.karpenter, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
@@ -70,7 +72,8 @@ class PoolModel:
             AheadPredictor(self.state, quick=assumed.quick) if policy.rotate_ahead else None
         )
         self._timetables: dict[date, Timetable] = {}
-        self.queue, self.delays = RotationQueue(), Delays(policy, obs.now)
+        self.queue = RotationQueue()
+        self.delays = Delays(policy, obs.now)
         self.sync_times: set[datetime] = set()
         self.awaits_change = False
         """Whether a node waits for something that has no known end, such as another rotation."""
@@ -111,7 +114,8 @@ class PoolModel:
         """Return whether a rotation that starts at ``start`` is an early one, and if so record that."""
         early = is_ahead(self.timetable(), node.claim, start)
         if early:
-            node.trigger, node.due = "Ahead", node.due or start
+            node.trigger = "Ahead"
+            node.due = node.due or start
         return early
 
     def schedule_sync(self, moment: datetime | None) -> None:

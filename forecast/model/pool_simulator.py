@@ -51,7 +51,8 @@ class PoolSimulator:
         self._lives = NodeLives(self._model)
         self._rotations = Rotations(self._model, self._lives)
         self._gave_way_at: datetime | None = None
-        self._is_open, self._boundary = False, obs.now
+        self._is_open = False
+        self._boundary = obs.now
         if assumed.explain_at is not None:
             world.events.schedule_at(assumed.explain_at, self._lives.explain_waits)
 
@@ -67,7 +68,8 @@ class PoolSimulator:
     def _sync(self) -> None:
         """Start as many queued rotations as possible, and record why the remaining nodes have to wait."""
         model = self._model
-        now, was_awaited = model.now, model.state.awaited
+        now = model.now
+        was_awaited = model.state.awaited
         model.sync_times.discard(now)
         cause = awaited = None
         model.awaits_change = False
@@ -84,7 +86,8 @@ class PoolSimulator:
         model.delays.record(cause if self._is_open else None, now)
 
     def _free_lane(self) -> Lane | None:
-        lanes, parallelism = tuple(self._model.state.lanes.values()), self._model.policy.parallelism
+        lanes = tuple(self._model.state.lanes.values())
+        parallelism = self._model.policy.parallelism
         # The usual case needs no search: no lane waits or stands in, and at most one is free.
         if len(lanes) == parallelism and not any(lane.is_waiting for lane in lanes):
             free = [lane for lane in lanes if lane.anchor is None]
@@ -94,7 +97,8 @@ class PoolSimulator:
 
     def _has_candidates(self) -> bool:
         """Return whether any node is queued, after updating which nodes are queued for an early rotation."""
-        model, now = self._model, self._model.now
+        model = self._model
+        now = self._model.now
         if model.ahead is None or not (lane := self._free_lane()):
             return bool(model.queue)
         if blocker := pool_blocker(model.situation(lane)):
@@ -108,7 +112,8 @@ class PoolSimulator:
         queued = {node for node in model.queue if node.trigger == "Ahead"}
         for node in queued.difference(due):
             model.queue.leave(node)
-            node.trigger, node.due = "Due", None
+            node.trigger = "Due"
+            node.due = None
             self._lives.enqueue_when_due(node)
         for node in due:
             if node not in queued and model.mark_if_early(node, now):
@@ -118,7 +123,8 @@ class PoolSimulator:
     def _start_next(self) -> tuple[Cause | None, str | None]:
         """Start the next rotation, or return why none can start and the NodePool's ``awaited`` annotation."""
         model = self._model
-        state, now = model.state, model.now
+        state = model.state
+        now = model.now
         lane = self._free_lane()
         situation = None if lane is None else model.situation(lane)
         trial = [n for n in model.queue if n.claim.name == model.trial] if model.trial else []
@@ -159,7 +165,9 @@ class PoolSimulator:
     def _follow_up(self, search: SimulatedSearch) -> list[tuple[SimulatedNode, StartBlocker]]:
         """Schedule a sync for when each skipped node may be able to start. Return those that stay queued."""
         model = self._model
-        now, waiting, seen = model.now, [], set[object]()
+        now = model.now
+        waiting = []
+        seen = set[object]()
         model.schedule_sync(search.next_last_chance)
         for node, blocker in search.skipped:
             if blocker.skip is SkipReason.TOO_YOUNG and claim_is_due(search.situation, node.claim):
@@ -181,7 +189,8 @@ class PoolSimulator:
         If so, the NodePool syncs again after the others. That order takes the place of the short delay in
         :mod:`hooks.rotation.checks.simultaneous_starts`.
         """
-        model, now = self._model, self._model.now
+        model = self._model
+        now = self._model.now
         if self._gave_way_at == now or not any(
             _may_start_before(other, node) for other in model.all_pools if other is not model
         ):

@@ -299,7 +299,8 @@ def _rotation_status(
 ) -> RotationProgress:
     pull = pre_pull_status_of(fleet, policy, active.claim)
     if active.deleted is None:
-        claim, since = active.claim, active.deregistered
+        claim = active.claim
+        since = active.deregistered
         bound = attempt_time_limit(policy, claim, fleet.node(claim.node_name)) if policy else None
         until = wait_ends_at(policy, claim, since) if policy and since else None
         return RotationProgress(

@@ -76,7 +76,8 @@ def find_remedies(
     for state in states:
         if state.governance.policy and _count(results[state.obs.pool.name], TESTED_CAUSES):
             late[state.governance.policy].append(state)
-    groups, allowance = linked_groups(states) if late else [], _MAX_NODES_IN_TOTAL
+    groups = linked_groups(states) if late else []
+    allowance = _MAX_NODES_IN_TOTAL
     for policy, targets in late.items():
         affected = _linked_to(groups, [s for s in states if s.governance.policy == policy])
         size = sum(len(results[state.obs.pool.name]) for state in affected)
@@ -97,7 +98,8 @@ def linked_groups(states: Sequence[InitialPoolState]) -> list[list[InitialPoolSt
     """Split the NodePools into groups that do not delay each other, and can be simulated separately."""
     groups: list[tuple[set[str], set[int]]] = []
     for index, state in enumerate(states):
-        workloads, members = set[str]().union(*(n.load.workloads for n in state.lives)), {index}
+        workloads = set[str]().union(*(n.load.workloads for n in state.lives))
+        members = {index}
         pool = state.obs.pool
         pausing = pausing_pools(state.fleet, pool, state.obs.claims)
         # A NodePool that pauses drift links the groups as a shared workload does.
@@ -156,7 +158,8 @@ def _test_policy(
 
 def _adds_finding(state: InitialPoolState, policy: Policy, change: PolicyChange) -> bool:
     """Return whether ``check`` would report a new problem, which may lie beyond the end of the forecast."""
-    pool, now = state.obs.pool, state.obs.now
+    pool = state.obs.pool
+    now = state.obs.now
     old, new = (
         {finding.code for finding in findings(Timetable(p, pool, now), (), now)}
         for p in (policy, change.policy)

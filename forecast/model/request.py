@@ -70,7 +70,8 @@ class Request:
 
     def cutoff_of(self, pool: Pool) -> datetime:
         """Return the NodePool's new ``due-before`` time, which never shrinks an earlier request."""
-        earlier, cutoff = pool.due_before, self.cutoffs[pool.name]
+        earlier = pool.due_before
+        cutoff = self.cutoffs[pool.name]
         return max(earlier, cutoff) if isinstance(earlier, datetime) else cutoff
 
     def applied_to(self, fleet: Fleet) -> Fleet:
@@ -94,7 +95,8 @@ def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
     """
     scope = [c for _, c in sorted(fleet.claims.items()) if selectors.pool in {None, c.pool}]
     _require_images(selectors, scope)
-    claims, cutoffs = tuple(filter(selectors.match, scope)), {}
+    claims = tuple(filter(selectors.match, scope))
+    cutoffs = {}
     if selectors.created_before is not None and not (selectors.images or selectors.drifted):
         # A later time would also select the nodes that are created after the request.
         cutoff = min(selectors.created_before, now.replace(microsecond=0))

@@ -50,7 +50,9 @@ class _Editor:
     """Each step changes :attr:`fleet` if that is needed, and yields the instruction for the user."""
 
     def __init__(self, fleet: Fleet, claims: Sequence[Claim], now: datetime) -> None:
-        self.fleet, self._claims, self._now = fleet, claims, now
+        self.fleet = fleet
+        self._claims = claims
+        self._now = now
 
     def end_suspension(self) -> Iterator[str]:
         """End the suspension of the whole cluster."""

@@ -98,7 +98,8 @@ def estimate_request(
     span = _span_of(request.claims, now)
     explain_at = min(by or NEVER, now + span - TICK)
     assumed = replace(assumed, span=span, explain_at=explain_at)
-    outcomes, changes = list[Outcome](), list[str]()
+    outcomes = list[Outcome]()
+    changes = list[str]()
     states = affected_states(fleet, request, now, assumed)
     lives = simulate_until(states, now, assumed, is_awaited)
     unsimulated = {state.obs.pool.name: state.lives for state in states}

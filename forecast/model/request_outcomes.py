@@ -87,7 +87,8 @@ def progress_of(
     fleet: Fleet, obs: Observation, lives: Sequence[SimulatedNode], *, is_stalled: bool
 ) -> RequestProgress | None:
     """Return the progress of the requests for a NodePool's nodes, or None if there is no request."""
-    pool, claims = obs.pool, requested_claims(fleet, obs.pool)
+    pool = obs.pool
+    claims = requested_claims(fleet, obs.pool)
     cutoff = pool.due_before if isinstance(pool.due_before, datetime) else None
     # Without its NodeClaim, a Node may or may not be one of the requested nodes.
     if not claims and (cutoff is None or _lacks_claims(fleet, pool)):
@@ -127,7 +128,8 @@ def outcomes_of(
     if pool is None:
         return [Outcome(claim, "stays", blocker=Cause(causes.NO_NODE_POOL)) for claim in claims]
     governance = resolve_governance(fleet.policies, pool.labels)
-    ends, ungoverned = _Ends(fleet, governance.policy or DEFAULT_POLICY, now, assumed), None
+    ends = _Ends(fleet, governance.policy or DEFAULT_POLICY, now, assumed)
+    ungoverned = None
     if governance.policy is None:
         lives = build_alone(fleet, now, assumed, only=pool.name).lives
         code = NOT_GOVERNED[governance.kind] if governance.names else causes.KARPENTER_ALONE
@@ -196,7 +198,8 @@ class _Ends(NamedTuple):
     def of_life(self, claim: Claim, life: SimulatedNode, ungoverned: Cause | None) -> Outcome:
         """Return the outcome of a simulated node. ``ungoverned`` is why no policy applies, if none does."""
         ungoverned = ungoverned and replace(ungoverned, detail=_drift_delay(life, self.now))
-        wait, blocker = life.wait_cause or life.cause, ungoverned or life.skip_cause
+        wait = life.wait_cause or life.cause
+        blocker = ungoverned or life.skip_cause
         if wait is not None and wait.code == causes.WINDOWS_FULL:
             wait = replace(wait, detail=_pace(self.policy))
         hazards = life.load.hazards_at(self.now)
@@ -206,13 +209,15 @@ class _Ends(NamedTuple):
             blocker = causes.cause_of_hazards(hazards)
         if life.drift is not None:
             stuck = self._drain(claim, life.drift.deleted)[1]
-            end, grace = life.drift.end, duration_or_none(claim.termination_grace_period)
+            end = life.drift.end
+            grace = duration_or_none(claim.termination_grace_period)
             is_forced = bool(end and grace and end - life.drift.deleted >= grace)
             return Outcome(claim, "drifted", end, stuck, ungoverned or wait, is_forced=is_forced)
         if life.rotation is not None:
             if blocker is None and life.load.held:
                 blocker = self._drain(claim, life.rotation.start)[1]
-            is_guess, is_forced = life.load.awaits_jobs, life.rotation.last_chance
+            is_guess = life.load.awaits_jobs
+            is_forced = life.rotation.last_chance
             return Outcome(
                 claim,
                 "rotated",

@@ -89,7 +89,8 @@ def _weaken(
         tried = [*chosen[:index], milder, *chosen[index + 1 :]]
         if trials_left < 0 or (result := trials.late_with(_changed(states, tried))) - late:
             return False
-        chosen, late = tried, result
+        chosen = tried
+        late = result
         return True
 
     for index, ladder in enumerate(ladders):
@@ -104,7 +105,8 @@ def _weaken(
 
 def _instructions(changes: Iterable[Change]) -> Iterator[str]:
     """Yield one sentence for each set of objects that need the same changes."""
-    by_object, by_changes = defaultdict(list), defaultdict(list)
+    by_object = defaultdict(list)
+    by_changes = defaultdict(list)
     for change in changes:
         by_object[change.kind, change.name].append(change.description)
     for (kind, name), texts in by_object.items():
@@ -162,7 +164,8 @@ def _changed(
 
 
 def _with_change(state: InitialPoolState, change: Change) -> InitialPoolState:
-    pool, policy = state.obs.pool, state.governance.policy
+    pool = state.obs.pool
+    policy = state.governance.policy
     if (change.kind, change.name) == ("NodePool", pool.name):
         return replace(state, obs=replace(state.obs, pool=replace(pool, **change.values)))
     if policy is not None and (change.kind, change.name) == ("RotationPolicy", policy.name):

@@ -24,13 +24,15 @@ class Rotations:
     """The rotation attempts of one simulated NodePool."""
 
     def __init__(self, model: PoolModel, lives: NodeLives) -> None:
-        self._model, self._lives = model, lives
+        self._model = model
+        self._lives = lives
         self._cancelled: set[SimulatedNode] = set()
 
     def resume_all(self, nodes: Sequence[SimulatedNode]) -> None:
         """Continue the rotations and verifications that are in progress when the forecast starts."""
         model = self._model
-        obs, by_name = model.obs, {node.claim.name: node for node in nodes}
+        obs = model.obs
+        by_name = {node.claim.name: node for node in nodes}
         for rotation in active_rotations_of(obs):
             self._resume(by_name[rotation.claim.name], rotation)
             successor = by_name.get(rotation.successor.name) if rotation.successor else None
@@ -47,7 +49,9 @@ class Rotations:
     def start(self, node: SimulatedNode, candidate: Candidate) -> None:
         """Start a new rotation of the node in the candidate's lane."""
         model = self._model
-        now, mode, move = model.now, candidate.mode, candidate.move
+        now = model.now
+        mode = candidate.mode
+        move = candidate.move
         if node.due is None:
             # The search has taken the node in place of an early one that is skipped.
             model.mark_if_early(node, now)
@@ -71,7 +75,8 @@ class Rotations:
     def _resume(self, node: SimulatedNode, rotation: ActiveRotation) -> None:
         """Continue simulating a rotation that is already in progress when the forecast starts."""
         model = self._model
-        lane, node.due = rotation.lane, rotation.start
+        lane = rotation.lane
+        node.due = rotation.start
         node.trigger = "Requested" if is_requested(model.pool, node.claim) else "Due"
         model.mark_if_early(node, rotation.start)
         node.load = replace(node.load, workloads=node.load.workloads | lane.workloads)
@@ -128,7 +133,8 @@ class Rotations:
     def _finish_attempt(self, node: SimulatedNode) -> None:
         """End the node's rotation attempt, and queue the node for a retry if the attempt failed."""
         model = self._model
-        now, claim = model.now, node.claim
+        now = model.now
+        claim = node.claim
         is_cancelled = node in self._cancelled
         self._cancelled.discard(node)
         has_failed = not (node.rotation or is_cancelled) and now < (node.deadline or NEVER)
@@ -158,7 +164,8 @@ class Rotations:
 
     def _next_sync_after(self, rotation: Attempt | None) -> datetime:
         """Return when a sync can first change anything after an attempt has ended. Fewer syncs save time."""
-        model, now = self._model, self._model.now
+        model = self._model
+        now = self._model.now
         if (
             rotation is None
             or rotation.start <= model.obs.now
@@ -173,7 +180,8 @@ class Rotations:
 
     def _verify(self, number: int, move: Move, recovered: datetime, until: datetime) -> None:
         """Keep a verification in the lane until the given time. Its workloads recover at ``recovered``."""
-        model, now = self._model, self._model.now
+        model = self._model
+        now = self._model.now
         verifying = replace(move, recovered=recovered if recovered <= now else None)
         lanes = model.state.lanes
         lanes[number] = replace(lanes[number], verifying=verifying if now < until else None)

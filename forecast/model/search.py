@@ -53,8 +53,10 @@ class SimulatedSearch:
         hazards: HazardPredictor,
         canaries: CanaryPredictor,
     ) -> None:
-        self.situation, self.cluster = situation, cluster
-        self.hazards, self.canaries = hazards, canaries
+        self.situation = situation
+        self.cluster = cluster
+        self.hazards = hazards
+        self.canaries = canaries
         self.reservations = _Reservations(situation, cluster)
         self.skipped: list[tuple[SimulatedNode, StartBlocker]] = []
         """The nodes that did not pass the checks, each with the reason."""
@@ -73,7 +75,8 @@ class SimulatedSearch:
         """Return the input for the checks of a simulated node."""
         if claim.name in self._candidates:
             return self._candidates[claim.name]
-        situation, node = self.situation, self.cluster.simulated_nodes[claim.name]
+        situation = self.situation
+        node = self.cluster.simulated_nodes[claim.name]
         mode = mode_for(situation.policy, claim, situation.now)
         candidate = self._candidates[claim.name] = _Candidate(
             situation,
@@ -125,7 +128,8 @@ class _Search(Search):
                 self._sync.skipped.append((node, blocker))
 
     def _cannot_be_replaced(self, claim: Claim) -> bool:
-        node, situation = self._sync.cluster.simulated_nodes[claim.name], self._situation
+        node = self._sync.cluster.simulated_nodes[claim.name]
+        situation = self._situation
         return node.skip_cause is not None or (
             node.fallback_skip_cause is not None
             and fallback_applies(situation.policy, claim, situation.now)
@@ -201,7 +205,8 @@ class _Candidate(Candidate):
 
     @override
     def _plan_move(self) -> Move | None:
-        now, moved = self.situation.now, self.life.load.moved
+        now = self.situation.now
+        moved = self.life.load.moved
         canary = self.canaries.is_canary(self.life, now)
         surge = self.mode is Mode.SURGE
         return Move(self.claim.name, now, moved, surge=surge, canary=canary) if moved else None

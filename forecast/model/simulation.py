@@ -63,7 +63,8 @@ def simulate(
         > MAX_ATTEMPTS_AND_EXPIRIES
     ):
         raise ForecastTooLarge
-    events, until = EventQueue(now), now + assumed.span
+    events = EventQueue(now)
+    until = now + assumed.span
     fleet = initial_states[0].fleet
     world = World(events, SimulatedCluster(fleet), KarpenterDrift(fleet, events, assumed), [])
     nodes_by_pool = {}
@@ -111,7 +112,8 @@ def simulate_until(
 
 def _min_replacements(state: InitialPoolState, span: timedelta) -> int:
     """Return how many node replacements, at least, the NodePool's ``expireAfter`` forces during ``span``."""
-    lifetime, until = duration_or_none(state.obs.pool.expire_after), state.obs.now + span
+    lifetime = duration_or_none(state.obs.pool.expire_after)
+    until = state.obs.now + span
     if lifetime is None or state.governance.policy is None:
         return 0
     deadlines = (node.deadline for node in state.lives if node.deadline and node.deadline < until)

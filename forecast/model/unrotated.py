@@ -38,7 +38,8 @@ def add_pausing_pools(
     karpenter: KarpenterDrift, simulated: Sequence[tuple[Pool, Iterable[Claim]]]
 ) -> None:
     """Add the missing NodePools that can pause the drift of the ``simulated`` ones, without rotations."""
-    fleet, cause = karpenter.fleet, Cause(causes.KARPENTER_ALONE)
+    fleet = karpenter.fleet
+    cause = Cause(causes.KARPENTER_ALONE)
     needed = {name for pool, claims in simulated for name in pausing_pools(fleet, pool, claims)}
     for name in sorted(needed - {pool.name for pool, _ in simulated}):
         lives = UnrotatedLives(
@@ -53,8 +54,11 @@ class UnrotatedLives:
     def __init__(
         self, pool: Pool, karpenter: KarpenterDrift, cause: Cause, *, generations: int = sys.maxsize
     ) -> None:
-        self._pool, self._karpenter, self._events = pool, karpenter, karpenter.events
-        self._cause, self._generations = cause, generations
+        self._pool = pool
+        self._karpenter = karpenter
+        self._events = karpenter.events
+        self._cause = cause
+        self._generations = generations
         self._nodes: list[SimulatedNode] = []
 
     def begin(self, nodes: Sequence[SimulatedNode]) -> list[SimulatedNode]:
@@ -80,7 +84,8 @@ class UnrotatedLives:
 
     def _expire(self, node: SimulatedNode) -> None:
         if node.drift is None:
-            node.missed, node.cause = True, self._cause
+            node.missed = True
+            node.cause = self._cause
             if node.generation:
                 self._nodes.append(node)
             self.replace_node(node, self._karpenter.record_end(node))

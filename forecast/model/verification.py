@@ -74,7 +74,8 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
     """Return whether the revision of the NodePool's next node is proven, and the pending verifications."""
     # A NodeClaim that is Ready has registered, even if a handwritten file omits that condition.
     claims = tuple(replace(c, registered=True) if c.ready else c for c in obs.claims)
-    revision, proven = expected_revision(replace(obs, claims=claims)), None
+    revision = expected_revision(replace(obs, claims=claims))
+    proven = None
     for claim in claims:
         at = proven_at(fleet, (claim,), revision, policy.safety.canary_soak, obs.now)
         proven = min(filter(None, (proven, at)), default=None)
@@ -87,7 +88,9 @@ def pending_verifications(
     fleet: Fleet, obs: Observation, policy: Policy
 ) -> tuple[PendingVerification, ...]:
     """Return the verifications that block a lane of the NodePool, in the order of the lanes."""
-    pending, safety, now = [], policy.safety, obs.now
+    pending = []
+    safety = policy.safety
+    now = obs.now
     for lane in obs.pool.lanes:
         move = lane.verifying
         if move is None or not blocks_lane(move, policy):
@@ -119,7 +122,9 @@ class CanaryPredictor:
     """Tracks whether the revision of a simulated NodePool's new nodes is proven."""
 
     def __init__(self, obs: Observation, policy: Policy, evidence: Evidence) -> None:
-        self._policy, self._revision, self._proven = policy, evidence.revision, evidence.proven
+        self._policy = policy
+        self._revision = evidence.revision
+        self._proven = evidence.proven
         self._has_failed = obs.pool.is_under_suspicion
         for verification in evidence.pending:
             if verification.move.canary:

@@ -28,7 +28,8 @@ class WorkingHours(NamedTuple):
         if at.year == MAXYEAR:
             return False
         local = at.astimezone(load_zone(self.timezone))
-        minute, day = local.hour * 60 + local.minute, local.weekday()
+        minute = local.hour * 60 + local.minute
+        day = local.weekday()
         if self.start < self.end:
             return day in self.days and self.start <= minute < self.end
         if minute >= self.start:

@@ -49,7 +49,8 @@ def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, P
     for run in runs:
         names = frozenset(state.obs.pool.name for state in run.states)
         for state in run.states:
-            name, policy = state.obs.pool.name, state.governance.policy
+            name = state.obs.pool.name
+            policy = state.governance.policy
             linked = forecasts[name].linked if name in forecasts else names
             forecasts[name] = PoolForecast(now, nodes[name], run.span, linked, policy)
     return forecasts
@@ -110,7 +111,8 @@ def _gain(before: PoolForecast, after: PoolForecast) -> int:
 def _harm(needs: Needs, before: PoolForecast, after: PoolForecast) -> str:
     """Return a clause if, at any time, more nodes have expired than without the changes."""
     span = min(before.span, after.span)
-    old, new = before.expiries(span), after.expiries(span)
+    old = before.expiries(span)
+    new = after.expiries(span)
     for time in new:
         if (more := bisect_right(new, time) - bisect_right(old, time)) > 0:
             return f"{counted(more, 'more node')} would expire by {local(time, UTC)}"

@@ -130,7 +130,8 @@ def needs_of(
     ``today`` is the forecast of the NodePool's nodes if nothing is changed.
     """
     governance = resolve_governance(fleet.policies, pool.labels)
-    current, obs = governance.policy, without_surge_usage(fleet.observation(pool, now))
+    current = governance.policy
+    obs = without_surge_usage(fleet.observation(pool, now))
     as_is = Needs(pool, governance, pool, current)
     if not request.includes(pool.name):
         return replace(as_is, left_out="skipped")
@@ -152,7 +153,8 @@ def needs_of(
         pool.drift_is_held and not policy.rotate_drifted and any(n.claim.drifted for n in today)
     )
     if is_active and (is_stuck or (outside and has_room)):
-        policy, changed = replace(policy, rotate_drifted=True), replace(changed, drift_is_held=True)
+        policy = replace(policy, rotate_drifted=True)
+        changed = replace(changed, drift_is_held=True)
         as_is = replace(as_is, adds_drift=True, outside_windows=outside)
     is_fine = current and not any(n.cause or (n.rotation and n.rotation.last_chance) for n in today)
     keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS

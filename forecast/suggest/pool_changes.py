@@ -69,7 +69,8 @@ def pool_changes(needs: Sequence[Needs], changed: Fleet) -> list[PoolChange]:
 
 
 def _changes_of(needs: Needs, changed: Fleet, outside: int) -> Iterator[PoolChange]:
-    old, new = needs.pool, changed.node_pools[needs.pool.name]
+    old = needs.pool
+    new = changed.node_pools[needs.pool.name]
     if needs.takes_over_drift:
         # A merge patch replaces the whole list.
         budgets = list(disruption_of(changed, new.name).budgets)

@@ -50,7 +50,8 @@ def find_problems(
             continue
         late = [(n.cause.code, n) for n in expected.get(name, ()) if n.cause and n.missed]
         problems += _grouped("expires", name, late)
-        codes, names = {code for code, _ in late}, {node.claim.name for _, node in late}
+        codes = {code for code, _ in late}
+        names = {node.claim.name for _, node in late}
         at_risk = (
             (node.cause.code, node)
             for node in slow.get(name, ())
@@ -81,7 +82,8 @@ def _grouped(
 
 
 def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
-    pool, current = needs.pool, needs.current
+    pool = needs.pool
+    current = needs.current
     has_new_hours = current and request.window and current.windows != (request.window,)
     is_refused = has_new_hours or (current and pool.name in request.recreate)
     outcome: Outcome = "unchanged" if is_refused else "notRotated"

@@ -47,21 +47,25 @@ def plan_runs(
         if span is not None:
             yield Run(group, span)
             continue
-        remaining, covered = group, ZERO
+        remaining = group
+        covered = ZERO
         while remaining:
             spans = sorted(max(_full_life(state), shortest) for state in remaining)
             rate = sum(len(state.lives) / (_full_life(state) / DAY) for state in remaining)
             affordable = (each for each in spans if each / DAY * rate <= _EXPIRIES_PER_RUN)
             length = max(affordable, default=spans[0])
             yield Run(remaining, length, covered)
-            remaining, covered = [s for s in remaining if _full_life(s) > length], length
+            remaining = [s for s in remaining if _full_life(s) > length]
+            covered = length
 
 
 class Forecaster:
     """Simulates the runs under varying policies, and remembers the results."""
 
     def __init__(self, runs: Sequence[Run], now: datetime, assumed: Assumptions) -> None:
-        self._runs, self._now, self._assumed = runs, now, assumed
+        self._runs = runs
+        self._now = now
+        self._assumed = assumed
         self._cache: dict[object, Results] = {}
 
     def forecast(self, policies: Policies) -> Results:

@@ -83,7 +83,8 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
 
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many rotations to simulate.
     """
-    fleet, active = cluster.fleet, cluster.as_if_active().fleet
+    fleet = cluster.fleet
+    active = cluster.as_if_active().fleet
     today = forecast_pools(active, now, request)
 
     def unchanged(pool: str, span: timedelta) -> PoolForecast:
@@ -103,7 +104,8 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         needs, slow_nodes = tune(fleet, mildest, now, slow, request.span)
         drafts = draft_policies(needs, fleet.policies, now)
         drafts = [d for d in drafts if not all(each.is_skipped for each in d.members)]
-        applied, after = _applied(cluster, needs, drafts), today
+        applied = _applied(cluster, needs, drafts)
+        after = today
         if any(each.is_changed for each in needs):
             after = forecast_pools(applied.as_if_active().fleet, now, request)
         before = {name: unchanged(name, each.span) for name, each in after.items()}

@@ -58,7 +58,8 @@ def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
         return policy
     # rotateAhead starts just in time for the policy's estimates, so they have to include the margin.
     # Estimates that the user has written into a policy stay.
-    drain, graces = scope.slow.drain, (p.termination_grace_period for p in scope.pools)
+    drain = scope.slow.drain
+    graces = (p.termination_grace_period for p in scope.pools)
     fits = all(drain and drain <= grace for grace in filter(None, map(duration_or_none, graces)))
     if fits and scope.origin.drain_estimate is None:
         policy = replace(policy, drain_estimate=drain)
@@ -111,7 +112,8 @@ _STEPS: Final[Sequence[Callable[[Policy, _Scope], Policy]]] = (
 
 def pessimistic(needs: Iterable[Needs], request: Request) -> Assumptions:
     """Return assumptions under which rotations are slower than the policies expect, and some fail."""
-    usual, policies = request.assumed, [e.policy for e in needs if e.policy and not e.left_out]
+    usual = request.assumed
+    policies = [e.policy for e in needs if e.policy and not e.left_out]
 
     def slowest(time_of: Callable[[Policy], timedelta]) -> timedelta:
         def slowed(policy: Policy) -> timedelta:
@@ -127,7 +129,8 @@ def pessimistic(needs: Iterable[Needs], request: Request) -> Assumptions:
         )
         return max(times, default=timedelta())
 
-    provisioning, drain = slowest(usual.surge_time), slowest(partial(usual.drain_time, grace=None))
+    provisioning = slowest(usual.surge_time)
+    drain = slowest(partial(usual.drain_time, grace=None))
     return Assumptions(
         provisioning=provisioning, drain=drain, failure_rate=FAILURE_RATE, quick=True
     )
@@ -199,7 +202,8 @@ class _Tuner(Forecaster):
             for names, own in self._competing(runs, policies):
                 stronger = {n: step(policies[n], scopes[n]) for n in names if n in scopes}
                 trial = {**policies, **stronger}
-                before, after = self._harm(own, policies), self._harm(own, trial)
+                before = self._harm(own, policies)
+                after = self._harm(own, trial)
                 helps = any(after[pool] <= n * (1 - _LEAST_GAIN) for pool, n in before.items())
                 if helps and after.total() < before.total():
                     policies = trial
@@ -215,21 +219,25 @@ class _Tuner(Forecaster):
         """
         sets: list[tuple[set[str], list[Run]]] = []
         for run in runs:
-            harm, own = self._harm([run], policies), [run]
+            harm = self._harm([run], policies)
+            own = [run]
             names = {policy_name(state) for state in run.states if harm[state.obs.pool.name]}
             for other in [other for other in sets if names & other[0]]:
                 sets.remove(other)
-                names, own = names | other[0], other[1] + own
+                names = names | other[0]
+                own = other[1] + own
             sets.append((names, own))
         return sets
 
     def _harm(self, runs: Iterable[Run], policies: Policies) -> Counter[str]:
         """Return the harm that other settings might avoid, for each NodePool that has any."""
-        harm, now = Counter[str](), self._now
+        harm = Counter[str]()
+        now = self._now
         for run in runs:
             results = self._simulate(run, policies)
             for state in run.states:
-                windows, name = policies[policy_name(state)].windows, state.obs.pool.name
+                windows = policies[policy_name(state)].windows
+                name = state.obs.pool.name
                 opens = now if open_occurrence(windows, now) else next_opening(windows, now) or now
                 harm[name] += sum(_avoidable_harm(node, opens) for node in results[name])
         return +harm

@@ -104,7 +104,8 @@ def _if_claim_exists(view: View) -> Rotation | None:
 
 
 def _if_governed(view: View) -> GovernedRotation | None:
-    claim, governed = view.claim, view.governed
+    claim = view.claim
+    governed = view.governed
     return None if claim is None or governed is None else GovernedRotation(view, claim, governed)
 
 
@@ -161,7 +162,8 @@ def _already_failed(rotation: GovernedRotation) -> bool:
     """Return whether an earlier sync marked the old NodeClaim ``failed`` during this rotation."""
     # This happens when the user aborts a rotation that does not wait for a new node. The sync marks the
     # NodeClaim, but its hook response, which should end the rotation, can be lost.
-    failed_at, since = rotation.claim.failed_at, rotation.lane.draining_at
+    failed_at = rotation.claim.failed_at
+    since = rotation.lane.draining_at
     if not isinstance(failed_at, datetime) or not isinstance(since, datetime):
         return False
     return rotation.is_state(ClaimState.FAILED) and failed_at >= since
@@ -354,7 +356,8 @@ def decide(obs: Observation, reader: Reader) -> Decision:
         pool_changes = clear_idle_lanes(obs.pool.lanes, view.governance.policy, obs.now)
         if decision.awaited != obs.pool.awaited:
             pool_changes[names.AWAITED] = decision.awaited
-    orphans, invalid = view.strays, report_invalid_annotations(obs)
+    orphans = view.strays
+    invalid = report_invalid_annotations(obs)
     short_lead = claims_with_short_lead(view)
     upkeep = _upkeep(view, decision) + review_closed_nodes(view, decision)
     return replace(

@@ -102,7 +102,8 @@ def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, s
 
     ``is_rolled(namespace, deployment)`` returns whether the graceful drain applies to that Deployment.
     """
-    name, is_called = deployment_name(pod), pod.namespace not in names.UNPROTECTED_NAMESPACES
+    name = deployment_name(pod)
+    is_called = pod.namespace not in names.UNPROTECTED_NAMESPACES
     return (
         budget.expected == 1 and name is not None and is_called and is_rolled(pod.namespace, name)
     )

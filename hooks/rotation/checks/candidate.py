@@ -206,7 +206,8 @@ class Reservations:
     """
 
     def __init__(self, situation: Situation, reader: Reader) -> None:
-        self._situation, self._reader = situation, reader
+        self._situation = situation
+        self._reader = reader
 
     @lazy
     def in_pool(self) -> list[WorkloadReservation]:
@@ -245,7 +246,8 @@ class Candidate:
     def knowing(self, workloads: frozenset[str], size: str) -> Self:
         """Return a copy with the given workloads and size class, which then need not be read."""
         copy = replace(self)
-        copy.workloads, copy.size = workloads, size
+        copy.workloads = workloads
+        copy.size = size
         return copy
 
     @lazy
@@ -283,7 +285,10 @@ class Candidate:
 
     def successor_problem(self) -> str | None:
         """Return why no new node from the NodePool could run the Node's Pods, or None if one could."""
-        pool, claim, mode, reader = self.situation.pool, self.claim, self.mode, self.reader
+        pool = self.situation.pool
+        claim = self.claim
+        mode = self.mode
+        reader = self.reader
         problem = find_template_problem(pool, self.node, self.pods, mode, reader.daemon_sets)
         if problem is None and mode is Mode.FALLBACK:
             # Unlike under Recreate, this does not block the whole NodePool: the later nodes may surge.
@@ -294,12 +299,14 @@ class Candidate:
 
     def drain_problem(self) -> str | None:
         """Return why Karpenter could never evict one of the Node's Pods, or None if the drain can end."""
-        safety, surge = self.situation.policy.safety, self.mode is Mode.SURGE
+        safety = self.situation.policy.safety
+        surge = self.mode is Mode.SURGE
         return why_drain_cannot_finish(self.reader, safety, self.claim, before_cordon=surge)
 
     def has_held_pods(self) -> bool:
         """Return whether a Pod on the Node can never be evicted."""
-        safety, surge = self.situation.policy.safety, self.mode is Mode.SURGE
+        safety = self.situation.policy.safety
+        surge = self.mode is Mode.SURGE
         return bool(describe_held_pods(self.reader, safety, self.claim, before_cordon=surge))
 
     def hazards(self) -> list[Hazard]:

@@ -42,7 +42,8 @@ def no_rollback_in_progress(candidate: Candidate) -> StartBlocker | None:
     # second new node would make that ambiguous. So only rotations that provision the new node first are
     # blocked.
     others = candidate.situation.running if candidate.mode is Mode.SURGE else ()
-    policy, now = candidate.situation.policy, candidate.situation.now
+    policy = candidate.situation.policy
+    now = candidate.situation.now
     if not any(o.awaits_successor and is_overdue(policy, o.claim.started_at, now) for o in others):
         return None
     return StartBlocker(

@@ -78,7 +78,8 @@ def is_at_limits(pool: Pool, node: Node) -> bool:
 
 def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
-    node, name = candidate.node, candidate.claim.name
+    node = candidate.node
+    name = candidate.claim.name
     if is_at_limits(candidate.situation.pool, node):
         return ClosingCheck(AT_LIMITS)
     rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs))
@@ -106,7 +107,9 @@ def _other_pods(reader: Reader, jobs: Jobs, node: str) -> tuple[Pod, ...]:
 
 def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     """Return why the node would be skipped even without its Jobs, or "" if it would be rotated."""
-    node, obs, safety = candidate.node, candidate.situation.obs, candidate.situation.policy.safety
+    node = candidate.node
+    obs = candidate.situation.obs
+    safety = candidate.situation.policy.safety
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"the node is skipped for another reason ({blocker.counted_as})"
@@ -120,7 +123,8 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     if not safety.enforce or (since is not None and obs.now - since < MIN_CLOSED_TIME):
         return ""
     hazards = find_hazards(candidate.reader, safety, candidate.claim, obs.now)
-    policy, soon = candidate.situation.policy, add_clamped(obs.now, jobs.close_before)
+    policy = candidate.situation.policy
+    soon = add_clamped(obs.now, jobs.close_before)
     forced = bool(hazards) and _nears_last_chance(candidate, jobs, hazards)
     hazard = blocking_hazard(hazards, policy, candidate.claim, soon, last_chance=forced)
     # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
@@ -131,7 +135,8 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
 
 def _nears_last_chance(candidate: Candidate, jobs: Jobs, hazards: Sequence[Hazard]) -> bool:
     """Return whether the node will be rotated within ``closeBefore``, in spite of the hazards."""
-    policy, now = candidate.situation.policy, candidate.situation.now
+    policy = candidate.situation.policy
+    now = candidate.situation.now
     begins = last_chances(
         policy, (queued_for(policy, candidate.claim, hazards, now),), now
     ).values()
@@ -141,7 +146,8 @@ def _nears_last_chance(candidate: Candidate, jobs: Jobs, hazards: Sequence[Hazar
 
 def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
     """Return when the Node's oldest awaited Pod started, or None if closing would keep no such Pod away."""
-    node, now = candidate.node, candidate.situation.now
+    node = candidate.node
+    now = candidate.situation.now
     pods = awaited_pods(jobs, candidate.reader.pods_on(node.name))
     kept_away = [pod for pod in pods if first_untolerated_taint(pod, _TAINT)]
     if not pods or (not node.closed and (node.unschedulable or not kept_away)):

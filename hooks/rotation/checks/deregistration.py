@@ -84,7 +84,8 @@ def deregistered_since(claim: Claim, node: Node | None, now: datetime) -> dateti
     """Return since when the current attempt has kept the Node out of its load balancers, or None."""
     if node is None or names.EXCLUDE_FROM_LOAD_BALANCERS not in node.labels:
         return None
-    at, started = node.deregistered_at, claim.started_at
+    at = node.deregistered_at
+    started = claim.started_at
     if not isinstance(at, datetime) or not isinstance(started, datetime):
         return None
     return at if started <= at <= now + MAX_CLOCK_SKEW else None

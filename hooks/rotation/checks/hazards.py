@@ -91,7 +91,8 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
     """Return a hazard for each Pod on the NodeClaim's Node that the rotation lets finish."""
     if policy.jobs is None:
         return []
-    pods, found = reader.pods_on(claim.node_name), []
+    pods = reader.pods_on(claim.node_name)
+    found = []
     for pod in awaited_pods(policy.jobs, pods):
         since = pod.started if isinstance(pod.started, datetime) else now
         # Nothing protects the Pod, so the last chance overrides the wait.

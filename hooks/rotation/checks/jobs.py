@@ -31,7 +31,8 @@ def _stays_with_its_node(pod: Pod) -> bool:
 
 def cut_short_until(pod: Pod, claim: Claim) -> datetime | None:
     """Return until when a drain would cut a Terminating Pod's own grace period short, or None."""
-    grace, end = claim.termination_grace_period, pod.ends_by
+    grace = claim.termination_grace_period
+    end = pod.ends_by
     if not isinstance(grace, timedelta) or not isinstance(end, datetime):
         return None
     gone = pod.phase in FINISHED_PHASES or _stays_with_its_node(pod)

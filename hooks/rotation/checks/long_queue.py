@@ -32,7 +32,8 @@ _ARGO_REVISION_LABEL: Final = "rollouts-pod-template-hash"
 
 def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if a workload on this Node has an unscheduled Pod among many others, else None."""
-    policy, now = candidate.situation.policy, candidate.situation.now
+    policy = candidate.situation.policy
+    now = candidate.situation.now
     if not policy.recreate or len(unscheduled_sample(candidate.reader)) < UNSCHEDULED_SAMPLE:
         return None
     try:
@@ -53,7 +54,8 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
 
 def _selectors(candidate: Candidate) -> Iterator[tuple[str, Selector]]:
     """Yield a namespace and a selector for each workload of the Node and of the lane's last rotation."""
-    reader, last_move = candidate.reader, candidate.situation.lane.verifying
+    reader = candidate.reader
+    last_move = candidate.situation.lane.verifying
     pods = reschedulable_pods(reader.pods_on(candidate.claim.node_name))
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
     moved = last_move.workloads if last_move is not None else ()

@@ -146,10 +146,13 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
 
 def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if a drain would kill a Pod or hurt a degraded workload, else None."""
-    situation, hazards = candidate.situation, candidate.hazards()
+    situation = candidate.situation
+    hazards = candidate.hazards()
     if not hazards:
         return None
-    policy, claim, now = situation.policy, candidate.claim, situation.now
+    policy = situation.policy
+    claim = candidate.claim
+    now = situation.now
     last_chance = candidate.is_on_last_chance(hazards)
     hazard = blocking_hazard(hazards, policy, claim, now, last_chance=last_chance)
     if hazard is None:

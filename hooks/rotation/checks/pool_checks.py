@@ -64,7 +64,8 @@ def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
     pool = situation.pool
     if not pool.invalid_records or not situation.policy.safety.enforce:
         return None
-    key, resume = pool.invalid_records[0][0], f"`noderotation resume {pool.name}`"
+    key = pool.invalid_records[0][0]
+    resume = f"`noderotation resume {pool.name}`"
     detail = f"The annotation {key} is invalid. Run {resume} to remove it"
     why = f"the NodePool's annotation {key} is invalid (run {resume} to remove the annotation)"
     return StartBlocker(Reason.MALFORMED_STATE, detail=detail, held_by=HeldBy("invalidRecord", why))
@@ -72,7 +73,8 @@ def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
 
 def not_halted(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while the NodePool is halted, unless the lane rotates the halt's trial."""
-    pool, failures = situation.pool.name, halt_of(situation.pool, situation.policy)
+    pool = situation.pool.name
+    failures = halt_of(situation.pool, situation.policy)
     if failures is None or (failures.trial and situation.rotated_claim == failures.trial):
         return None
     why = (
@@ -97,7 +99,8 @@ def not_frozen(situation: PoolSituation) -> StartBlocker | None:
 
 def window_is_open(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if none of the policy's maintenance windows is open, else None."""
-    windows, now = situation.policy.windows, situation.now
+    windows = situation.policy.windows
+    now = situation.now
     if open_occurrence(windows, now) is not None:
         return None
     return StartBlocker(Reason.OUTSIDE_WINDOW, next_opening(windows, now))
@@ -141,7 +144,8 @@ def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> s
 def cooldown_is_over(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until ``cooldownAfter`` has passed since the last successful rotation, else None."""
     # Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
-    last, pause = situation.lane.last_rotation_at, situation.policy.cooldown_after
+    last = situation.lane.last_rotation_at
+    pause = situation.policy.cooldown_after
     return _paused(last, pause, situation.now, Reason.COOLING_DOWN, "last-rotation-at")
 
 
@@ -173,7 +177,8 @@ def no_canary_is_running(situation: PoolSituation) -> StartBlocker | None:
 
 def failure_pause_is_over(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until ``failurePause`` has passed since the NodePool's last failure, else None."""
-    last, pause = situation.pool.last_failure_at, failure_pause(situation.policy)
+    last = situation.pool.last_failure_at
+    pause = failure_pause(situation.policy)
     return _paused(last, pause, situation.now, Reason.FAILURE_PAUSE, "last-failure-at")
 
 

@@ -104,7 +104,8 @@ def find_reason_to_wait(
     Examples are another rotation that goes first, and a degraded workload. An attempt that times out for
     such a reason is postponed, and does not count as a failure.
     """
-    safety, lane = write.policy.safety, pool.lane_of(claim.name)
+    safety = write.policy.safety
+    lane = pool.lane_of(claim.name)
     reservations = reservations_of_others(reader, pool, lane, write.policies, write.now)
     blocking = [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]
     workloads = workloads_on(reader, claim.node_name) if blocking else frozenset()
@@ -193,10 +194,8 @@ def _first_pod_not_fitting(
     reader: Reader, pool: Pool, claim: Claim, node: Node
 ) -> FitFailure | None:
     pods = pods_with_volumes(reader, claim.node_name)
-    pods_to_move, old_node = (
-        reschedulable_pods(pods),
-        reader.node(claim.node_name) or Node(claim.node_name),
-    )
+    pods_to_move = reschedulable_pods(pods)
+    old_node = reader.node(claim.node_name) or Node(claim.node_name)
     if any(volume.driver for pod in pods_to_move for volume in pod.volumes):
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))
     else:

@@ -90,7 +90,8 @@ def _to_start_blocker(
 
 
 def _missing_in_lane(obs: Observation, lane: Lane, policy: Policy) -> Iterator[PendingReplacement]:
-    pool, ended = obs.pool, lane.last_rotation_at
+    pool = obs.pool
+    ended = lane.last_rotation_at
     # Also wait for a concurrent rotation that deletes its old node before a new node exists. If only blocked
     # Pods remain on that node, the rotation counts as ended.
     if lane.anchor is not None and lane.mode is not Mode.SURGE:

@@ -22,7 +22,8 @@ MAX_WAIT: Final = timedelta(seconds=15)
 
 def end_of_head_start(situation: Situation) -> datetime | None:
     """Return until when the lane puts off its delete for a drain that has just begun, or None."""
-    now, decided = situation.now, situation.lane.draining_at
+    now = situation.now
+    decided = situation.lane.draining_at
     if not isinstance(decided, datetime) or abs(now - decided) >= MAX_WAIT:
         return None
     beginnings = (

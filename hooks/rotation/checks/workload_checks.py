@@ -20,7 +20,8 @@ from hooks.rotation.successor.size_class import may_take_each_others_node
 
 def workloads_not_reserved(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if another rotation is moving Pods of a workload that runs on this Node, else None."""
-    wanted, reservations = candidate.workloads, candidate.reservations
+    wanted = candidate.workloads
+    reservations = candidate.reservations
     if not wanted:
         return None
     # A finished rotation still blocks until its policy's `cooldownAfter` has passed.
@@ -39,7 +40,8 @@ def no_earlier_deadline_waits(candidate: Candidate) -> StartBlocker | None:
 
     The waiting node has priority if it expires earlier and both nodes run Pods of the same workload.
     """
-    now, wanted = candidate.situation.now, candidate.workloads
+    now = candidate.situation.now
+    wanted = candidate.workloads
     others = candidate.reservations.waiting_pools if wanted else ()
     # The other node must already be waiting for its turn to move Pods of the shared workload.
     ahead = find_pool_with_priority(others, candidate.claim, wanted, now)
@@ -74,8 +76,11 @@ def usual_surge_time(policy: Policy) -> timedelta:
 
 def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if this node's placeholder Pod and a pending one could take each other's node."""
-    now, policy, claim = candidate.situation.now, candidate.situation.policy, candidate.claim
-    size, usual = candidate.size, usual_surge_time(policy)
+    now = candidate.situation.now
+    policy = candidate.situation.policy
+    claim = candidate.claim
+    size = candidate.size
+    usual = usual_surge_time(policy)
     surges = (
         [other for other in candidate.situation.running if other.awaits_successor] if size else []
     )

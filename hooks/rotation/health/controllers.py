@@ -44,7 +44,8 @@ def workload_of(pod: Pod) -> Workload | None:
 
     The Pods of all ReplicaSets of a Deployment belong to that Deployment.
     """
-    kind, name = pod.controller_kind, pod.controller_name
+    kind = pod.controller_kind
+    name = pod.controller_name
     if not kind:
         return None
     if not pod.has_builtin_controller:
@@ -52,7 +53,8 @@ def workload_of(pod: Pod) -> Workload | None:
         return Workload(pod.namespace, kind, name, labels=labels, finite=pod.runs_to_completion)
     suffix = f"-{pod.labels.get(names.POD_TEMPLATE_HASH_LABEL)}"
     if kind == "ReplicaSet" and name.endswith(suffix):
-        kind, name = "Deployment", name.removesuffix(suffix)
+        kind = "Deployment"
+        name = name.removesuffix(suffix)
     return Workload(pod.namespace, kind, name, finite=kind == "Job")
 
 

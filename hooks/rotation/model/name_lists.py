@@ -12,5 +12,6 @@ def format_name_list(
 
     ``omitted`` counts the items that ``items`` already lacks. A semicolon is kept before "and".
     """
-    text, more = separator.join(items[:limit]), len(items[limit:]) + omitted
+    text = separator.join(items[:limit])
+    more = len(items[limit:]) + omitted
     return f"{text}{separator.strip(', ')} and {more} more" if more else text

@@ -37,7 +37,8 @@ class Reason(StrEnum):
     def __new__(cls, traits: Traits) -> Self:
         """Create the member, whose value is the reason's name."""
         member = str.__new__(cls, traits.name)
-        member._value_, member.traits = traits.name, traits
+        member._value_ = traits.name
+        member.traits = traits
         return member
 
     # fmt: off

@@ -79,7 +79,8 @@ def ahead_of(backlog: Backlog) -> Ahead:
     plan = plan_ahead(backlog, backlog.timetable.pool.ahead_until)
     if not plan.times:
         return plan
-    turns, due = backlog.turns_with(plan.times), {each.name: each.due for each in backlog.demands}
+    turns = backlog.turns_with(plan.times)
+    due = {each.name: each.due for each in backlog.demands}
     starts = {name: turns[name] for name in plan.times if turns.get(name, NEVER) < due[name]}
     return replace(plan, starts=starts)
 
@@ -90,7 +91,8 @@ def plan_ahead(backlog: Backlog, recorded: ParsedTime) -> Ahead:
     known = recorded if isinstance(recorded, datetime) else now
     if known <= now and not backlog.missed:
         return Ahead(urgency=backlog.urgency, forced=backlog.forced)
-    earliest, rescued = backlog.useful_from, backlog.rescued
+    earliest = backlog.useful_from
+    rescued = backlog.rescued
     savable = [each for each in backlog.at_stake if each.name in earliest]
     at_risk = rescued | {each.name for each in savable if each.expiry <= known}
     groups = list(_crowded_groups(backlog, savable, at_risk))
@@ -141,7 +143,8 @@ def is_too_late(policy: Policy, claim: Claim, now: datetime) -> bool:
 
 def _early_enough(backlog: Backlog, times: dict[str, datetime]) -> dict[str, datetime]:
     """Return ``times``, brought forward to the last window from which a forward schedule saves the nodes."""
-    earliest, rescued = backlog.useful_from, backlog.rescued
+    earliest = backlog.useful_from
+    rescued = backlog.rescued
     # Saving a slow node can displace nodes that expire after it.
     involved = rescued.union(backlog.contested)
     last = max(each.latest for each in backlog.at_stake if each.name in involved)
@@ -180,7 +183,8 @@ def _crowded_groups(
             yield group[::-1]
             group = []
         if group or each.name in at_risk:
-            name, now = each.name, backlog.now
+            name = each.name
+            now = backlog.now
             start = min(usual.get(name, now), failing.get(name, now), slow.get(name, now))
             group.append((each, add_clamped(start, -lead)))
     if group:
@@ -191,7 +195,8 @@ def _backward_schedules(
     backlog: Backlog, demands: Sequence[Demand], count: int
 ) -> Iterator[Mapping[str, datetime]]:
     """Yield the latest starts, and those of the first ``count`` nodes with failed and with slow attempts."""
-    policy, lanes = backlog.timetable.policy, len(backlog.lanes)
+    policy = backlog.timetable.policy
+    lanes = len(backlog.lanes)
     yield latest_starts(backlog.time, lanes, demands)
     demands = demands[:count]
     failure = policy.ready_timeout + failure_pause(policy)

@@ -67,7 +67,9 @@ class Backlog:
 
         The others can wait a day even if all nodes share a workload and all drains take as long as they can.
         """
-        policy, at, count = self.timetable.policy, add_clamped(max(self.lanes).at, DAY), 0
+        policy = self.timetable.policy
+        at = add_clamped(max(self.lanes).at, DAY)
+        count = 0
         longest = self.timetable.schedule.max_rotation_time + policy.safety.recovery_timeout
         for number, each in enumerate(self.at_stake, 1):
             if (turn := self.time.first_open(at)) > each.latest:
@@ -85,7 +87,9 @@ class Backlog:
     def useful_from(self) -> dict[str, datetime]:
         """The time from which a rotation would save each node. Nodes that cannot be saved are left out."""
         calendar = self.timetable.calendar
-        lifetime, free, times = self.timetable.schedule.expire_after, min(self.lanes).at, {}
+        lifetime = self.timetable.schedule.expire_after
+        free = min(self.lanes).at
+        times = {}
         longest = self.timetable.schedule.max_rotation_time
         for each in self.at_stake:
             last = self.last_starts[each.name]
@@ -218,7 +222,9 @@ def _with_evictable_marked(loads: Sequence[Queued]) -> list[Queued]:
 
 def backlog_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -> Backlog:
     """Return the backlog of a NodePool that has the given NodeClaims."""
-    policy, pool, builder = timetable.policy, timetable.pool, DemandBuilder(timetable, now)
+    policy = timetable.policy
+    pool = timetable.pool
+    builder = DemandBuilder(timetable, now)
     anchors = {lane.anchor for lane in pool.lanes}
     rotating = {claim.name: claim for claim in claims if claim.name in anchors}
     waiting = sorted((c for c in claims if not c.deleting and c.name not in anchors), key=order_key)
@@ -230,7 +236,8 @@ def free_lanes(
     policy: Policy, pool: Pool, claims: Mapping[str, Claim], now: datetime
 ) -> list[FreeLane]:
     """Return when each lane's rotation, its cooldown and the NodePool's pauses are expected to be over."""
-    paused, free = _after(pool.last_failure_at, failure_pause(policy)), []
+    paused = _after(pool.last_failure_at, failure_pause(policy))
+    free = []
     for lane in working_lanes(pool.lanes, policy.parallelism) or [Lane()]:
         end = now if lane.anchor else lane.last_rotation_at
         if claim := claims.get(lane.anchor or ""):
@@ -262,7 +269,8 @@ class DemandBuilder:
     """Works out when the rotation of a NodeClaim may start, when it must start, and how long it takes."""
 
     def __init__(self, timetable: Timetable, now: datetime) -> None:
-        self._timetable, self._now = timetable, now
+        self._timetable = timetable
+        self._now = now
         self._last_closing = timetable.calendar.last_closing(now)
         self._for_drift = rotates_for_drift(timetable.policy, timetable.pool)
         self._before_expiry = -time_to_delete(timetable.policy)
@@ -270,10 +278,13 @@ class DemandBuilder:
 
     def build(self, claim: Claim) -> Demand:
         """Return the demand of one NodeClaim."""
-        timetable, now, expiry = self._timetable, self._now, deadline(claim) or NEVER
+        timetable = self._timetable
+        now = self._now
+        expiry = deadline(claim) or NEVER
         retry = max(now, timetable.retry_at(claim)) if claim.failed_at else now
         due = now if is_requested(timetable.pool, claim) else timetable.due_at(claim, now)
-        due, earliest = max(due, retry), retry
+        due = max(due, retry)
+        earliest = retry
         if claim.created >= self._last_closing:
             earliest = min(due, max(retry, timetable.calendar.window_over(claim.created)))
         latest = add_clamped(expiry, self._before_expiry)

@@ -37,7 +37,8 @@ class Calendar(OpenTime):
     """The usable maintenance windows up to ``end``. In all methods, ``until`` is a node's last start."""
 
     def __init__(self, opened: Sequence[Occurrence], exclusions: Exclusions, end: datetime) -> None:
-        self.end, self.exclusions = end, merge_exclusions(exclusions)
+        self.end = end
+        self.exclusions = merge_exclusions(exclusions)
         super().__init__([part for each in opened for part in outside(self.exclusions, each)])
         self._whole = OpenTime(list(split_long_occurrences(opened)))
         usable = (
@@ -45,7 +46,8 @@ class Calendar(OpenTime):
             for each in self._whole.periods
         )
         edges = [(parts[0].start + MIN_OPEN_TIME, parts[-1].end) for parts in usable if parts]
-        self._usable_from, self._ends = [start for start, _ in edges], [end for _, end in edges]
+        self._usable_from = [start for start, _ in edges]
+        self._ends = [end for _, end in edges]
 
     def count(self, after: datetime, until: datetime) -> int:
         """Return the number of usable windows from ``after`` on. A window that is open then counts."""
@@ -85,7 +87,8 @@ class _AlwaysOpen(Calendar):
     def __init__(self, whole: Occurrence, exclusions: Exclusions, length: timedelta) -> None:
         super().__init__((), exclusions, whole.end)
         OpenTime.__init__(self, list(outside(self.exclusions, whole)))
-        self._length, self._ends = length, [period.end for period in self.periods]
+        self._length = length
+        self._ends = [period.end for period in self.periods]
 
     @override
     def count(self, after: datetime, until: datetime) -> int:

@@ -71,15 +71,20 @@ def earliest_starts(
     still occupies a lane until the node expires. With ``too_late_last``, all other due nodes go before it.
     ``early`` gives the times from which some nodes may be rotated before they are due.
     """
-    times, normal = early or {}, Priority.NORMAL
+    times = early or {}
+    normal = Priority.NORMAL
     due = [(times.get(each.name, each.due), normal, n) for n, each in enumerate(demands)]
     due += [
         (e.drift_due, Priority.DRIFTED, n) for n, e in enumerate(demands) if e.drift_due < e.due
     ]
     arrivals = deque(sorted(due))
-    lanes, starts = sorted(lane.at for lane in free), dict[str, datetime]()
-    queue, turns, at = list[tuple[Priority, int]](), _WorkloadTurns(time, free), ALWAYS
-    periods, closes = iter(time.periods), ALWAYS
+    lanes = sorted(lane.at for lane in free)
+    starts = dict[str, datetime]()
+    queue = list[tuple[Priority, int]]()
+    turns = _WorkloadTurns(time, free)
+    at = ALWAYS
+    periods = iter(time.periods)
+    closes = ALWAYS
     while queue or arrivals:
         ready = lanes[0] if queue or arrivals[0][0] < lanes[0] else arrivals[0][0]
         if at < ready:
@@ -87,7 +92,8 @@ def earliest_starts(
         while at >= closes:
             if (period := next(periods, None)) is None:
                 return starts
-            at, closes = max(at, period.start), period.end
+            at = max(at, period.start)
+            closes = period.end
         while arrivals and arrivals[0][0] <= at:
             heappush(queue, arrivals.popleft()[1:])
         priority, index = heappop(queue)
@@ -111,7 +117,9 @@ class _WorkloadTurns:
 
     def __init__(self, time: OpenTime, free: Sequence[FreeLane]) -> None:
         self._reserved = {name: lane.at for lane in sorted(free) for name in lane.workloads}
-        self._time, self._promised, self._asked = time, dict(self._reserved), set[str]()
+        self._time = time
+        self._promised = dict(self._reserved)
+        self._asked = set[str]()
 
     def take(self, node: Demand, at: datetime) -> datetime:
         """Return when the node should ask again, or reserve its workloads and return ``at``."""
@@ -143,7 +151,8 @@ def latest_starts(
     """
     # Both collections hold the times from which a lane or a workload is taken. The lanes are sorted, so
     # that the lane that is free the longest comes last.
-    lanes, workloads = [NEVER] * parallelism, dict[str, datetime]()
+    lanes = [NEVER] * parallelism
+    workloads = dict[str, datetime]()
     starts = {}
     for each in reversed(demands):
         taken = lanes[-1]

@@ -50,7 +50,8 @@ def exclusion_findings(
 def _too_few_windows(
     timetable: Timetable, claims: Sequence[Claim], spans: Sequence[Occurrence], now: datetime
 ) -> Iterator[Finding]:
-    policy, schedule = timetable.policy, timetable.schedule
+    policy = timetable.policy
+    schedule = timetable.schedule
     # Nodes without a name stand for those that are created now, or when an exclusion begins.
     future = [timetable.new_node(max(now, at)) for at in (now, *(span.start for span in spans))]
     lives = [
@@ -85,11 +86,13 @@ def _outlasts_nodes(
     timetable: Timetable, claims: Sequence[Claim], span: Occurrence, now: datetime
 ) -> tuple[timedelta, str] | None:
     """Return the time without a window and a message, if nodes must expire in that time."""
-    policy, schedule = timetable.policy, timetable.schedule
+    policy = timetable.policy
+    schedule = timetable.schedule
     calendar = calendar_of(
         policy, add_clamped(min(now, span.start), -HORIZON / 2), schedule.stretch
     )
-    (opens, closes), reopens = calendar.last_window(span.start), calendar.first_open(span.end)
+    (opens, closes) = calendar.last_window(span.start)
+    reopens = calendar.first_open(span.end)
     too_short = reopens - closes + policy.ready_timeout >= (schedule.expire_after or timedelta.max)
     too_late = timetable.calendar.first_open(now) >= span.end
     if reopens - opens <= schedule.period or not (too_short or too_late):

@@ -73,7 +73,8 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
     The error blocks new rotations in the NodePool. Call this function only if the policy's own settings
     passed :func:`fatal_findings_of_policy`.
     """
-    lifetime, age = schedule.expire_after, schedule.age_threshold
+    lifetime = schedule.expire_after
+    age = schedule.age_threshold
     if lifetime is None or age is None:
         return
     if policy.is_auto and age <= ZERO:
@@ -156,7 +157,8 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
 
     None of these warnings depends on the maintenance windows.
     """
-    grace, estimate = pool.termination_grace_period, policy.drain_estimate
+    grace = pool.termination_grace_period
+    estimate = policy.drain_estimate
     if grace is None:
         yield warning(
             Code.TGP_UNSET,
@@ -189,7 +191,9 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
 
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     """Yield warnings if the policy rotates nodes too young, or too close to their expiry."""
-    lifetime, age, chances = schedule.expire_after, schedule.age_threshold, schedule.chances
+    lifetime = schedule.expire_after
+    age = schedule.age_threshold
+    chances = schedule.chances
     if policy.by_calendar and lifetime is not None and schedule.windows_in_life < policy.chances:
         needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
         yield warning(
@@ -252,7 +256,8 @@ def short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> Finding | No
     advice = "add windows"
     # With a fixed ageThreshold, there must also be one window between that age and expiry.
     if lifetime < for_one_window:
-        goal, needed = "that a maintenance window opens in time to rotate the node", for_one_window
+        goal = "that a maintenance window opens in time to rotate the node"
+        needed = for_one_window
     elif policy.age_threshold is not None:
         consequence = "Changing ageThreshold would not give this node more windows."
     if policy.age_threshold is not None and lifetime <= policy.age_threshold:
@@ -283,7 +288,8 @@ def has_short_lead(policy: Policy, schedule: Schedule, claim: Claim) -> bool:
 
 def _needed_lives(policy: Policy, schedule: Schedule, claim: Claim) -> tuple[timedelta, timedelta]:
     """Return the ``expireAfter`` for ``minRotationChances`` windows, and for one after a fixed age."""
-    longest, age = max_rotation_time(policy, claim.termination_grace_period), policy.age_threshold
+    longest = max_rotation_time(policy, claim.termination_grace_period)
+    age = policy.age_threshold
     # A derived threshold already allows for that one window.
     return schedule.window_lead + longest, ZERO if age is None else age + schedule.period + longest
 
@@ -292,7 +298,8 @@ def _non_positive_age_message(
     policy: Policy, pool: Pool, schedule: Schedule, lifetime: timedelta
 ) -> str:
     """Return the error message for a NodePool whose nodes would be due for rotation as soon as they exist."""
-    period, count = schedule.period, policy.chances
+    period = schedule.period
+    count = policy.chances
     needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
     advice = [f"Raise expireAfter above {needed}"]
     spare = lifetime - schedule.max_rotation_time

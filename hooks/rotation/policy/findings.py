@@ -42,7 +42,9 @@ def findings(
     """
     # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
     # short_lead() instead.
-    policy, pool, schedule = timetable.policy, timetable.pool, timetable.schedule
+    policy = timetable.policy
+    pool = timetable.pool
+    schedule = timetable.schedule
     fatal = fatal_findings(policy, pool, schedule)
     result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
     # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
@@ -68,7 +70,8 @@ def policy_findings(policy: Policy | InvalidPolicy, now: datetime) -> tuple[Find
         return policy.problems
     fatal = tuple(fatal_findings_of_policy(policy))
     result = [*fatal, *warnings_of_policy(policy)]
-    age, period = policy.age_threshold, window_figures(policy.windows, now).period
+    age = policy.age_threshold
+    period = window_figures(policy.windows, now).period
     if not fatal and age is not None and age < period:
         result.append(low_age_threshold_warning(policy, age, period))
     return tuple(sorted(result, key=finding_sort_key))

@@ -65,7 +65,8 @@ def resolve_governance(
             continue
         constraints = specificity(selector)
         if constraints > best:
-            best, winners = constraints, []
+            best = constraints
+            winners = []
         if constraints == best:
             winners.append(policy)
     if not winners:

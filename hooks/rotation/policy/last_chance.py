@@ -58,7 +58,8 @@ def last_chances(
     A time at or before ``now`` means that the node is on its last chance. Nodes without one are left out.
     ``rival`` is a less urgent NodeClaim that would otherwise take the last free lane now.
     """
-    calendar, waiting = calendar_of(policy, now), {each.claim.name: each for each in queue}
+    calendar = calendar_of(policy, now)
+    waiting = {each.claim.name: each for each in queue}
     demands = [
         Demand(
             each.claim.name,

@@ -89,7 +89,9 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         return exact or multiply_duration(windows, figures.period)
 
     window_lead = wait_for(policy.chances)
-    threshold, chances, in_life = policy.age_threshold, None, 0
+    threshold = policy.age_threshold
+    chances = None
+    in_life = 0
     if expire_after is not None:
         usable = expire_after - max_duration
         # A node cannot be due before it exists. A negative explicit threshold is rejected elsewhere.
@@ -186,7 +188,8 @@ def deadline(claim: Claim) -> datetime | None:
 
 def latest_optional_wait(policy: Policy, claim: Claim) -> datetime | None:
     """Return until when the delete can wait and still leave time for the drain, or None for no limit."""
-    expiry, drain = deadline(claim), expected_drain_time(policy, claim.termination_grace_period)
+    expiry = deadline(claim)
+    drain = expected_drain_time(policy, claim.termination_grace_period)
     return None if expiry is None else add_clamped(expiry, -drain - SYNC_MARGIN)
 
 

@@ -48,7 +48,9 @@ def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iter
     count = sum(not claim.deleting for claim in claims)
     if not claims:
         count = int(min(timetable.pool.used.get("nodes", 0), _MAX_NODES))
-    policy, schedule, age = timetable.policy, timetable.schedule, timetable.schedule.age_threshold
+    policy = timetable.policy
+    schedule = timetable.schedule
+    age = timetable.schedule.age_threshold
     if schedule.windows_in_life and not schedule.continuous:
         age = schedule.period * max(1, schedule.windows_in_life - policy.chances + 1)
     if age is None or age <= ZERO:
@@ -69,10 +71,13 @@ def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iter
 
 def _check_burst(backlog: Backlog, schedule: Schedule) -> Iterator[Finding]:
     """Yield a warning if so many NodeClaims expire close together that some cannot be rotated in time."""
-    policy, time, missed = backlog.timetable.policy, backlog.time, backlog.missed
+    policy = backlog.timetable.policy
+    time = backlog.time
+    missed = backlog.missed
     rescued = len(backlog.rescued)
     if policy.rotate_ahead:
-        missed, rescued = missed[: len(missed) - rescued], 0
+        missed = missed[: len(missed) - rescued]
+        rescued = 0
     window_count = schedule.chances or policy.chances
     # Other findings cover the single node that has no window between becoming due and expiring.
     # Nor are the windows too full for a node that a freeze or a pause keeps from starting at all.
@@ -118,7 +123,8 @@ def _describe_full_windows(
     backlog: Backlog, schedule: Schedule, crowded: Sequence[Demand], missed: int, advice: str
 ) -> str:
     """Describe the maintenance window that is the last one for most of the ``crowded`` NodeClaims."""
-    policy, starts = backlog.timetable.policy, backlog.time.starts
+    policy = backlog.timetable.policy
+    starts = backlog.time.starts
     number, late = Counter(bisect_right(starts, each.latest) for each in crowded).most_common(1)[0]
     size = sum(bisect_right(starts, each.latest) == number for each in backlog.at_stake)
     window = backlog.time.periods[number - 1]

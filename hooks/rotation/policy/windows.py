@@ -58,7 +58,8 @@ class OpenTime:
     """Looks up times in a sorted sequence of open periods that do not overlap."""
 
     def __init__(self, periods: Sequence[Occurrence]) -> None:
-        self.periods, self.starts = periods, [period.start for period in periods]
+        self.periods = periods
+        self.starts = [period.start for period in periods]
 
     def between(self, after: datetime, until: datetime) -> Sequence[Occurrence]:
         """Return the periods that overlap the time from ``after`` to ``until``."""
@@ -218,7 +219,8 @@ def _occurrence_on_day(window: Window, ordinal: int) -> Occurrence:
     # A window that crosses midnight belongs to the local day on which the window starts. The end can also
     # be 24:00.
     end_minute = window.end if window.end > window.start else window.end + _MINUTES_PER_DAY
-    start, end = timedelta(minutes=window.start), timedelta(minutes=end_minute)
+    start = timedelta(minutes=window.start)
+    end = timedelta(minutes=end_minute)
     midnight = datetime.fromordinal(ordinal)
     opens = to_utc_earliest(local_zone, midnight + start).replace(tzinfo=UTC)
     closes = to_utc_latest(local_zone, midnight + end).replace(tzinfo=UTC)

@@ -10,7 +10,8 @@ from hooks.rotation.policy.ahead import AHEAD_EXPLANATION, is_ahead
 
 def why_early(view: View, at: datetime) -> str:
     """Return a sentence, after a space, if the rotation starts before the node is due. Else return ""."""
-    governed, claim = view.governed, view.claim
+    governed = view.governed
+    claim = view.claim
     if governed is None or claim is None or not governed.policy.rotate_ahead:
         return ""
     early = is_ahead(governed.situation.timetable, claim, at)

@@ -228,7 +228,8 @@ def started_event(view: View, claim: Claim, at: datetime) -> EmitEvent:
 
 def deleted_without_successor_event(view: View) -> EmitEvent:
     """Return the Event that reports that the old NodeClaim was deleted without waiting for a new node."""
-    pool, lane = view.pool, view.lane
+    pool = view.pool
+    lane = view.lane
     uid = view.claim.uid if view.claim is not None else lane.anchor_uid
     # With the Recreate strategy, such a deletion is normal. Neither Event's name includes a time, because
     # a NodeClaim is deleted only once.
@@ -347,7 +348,9 @@ def _advise_on_limits(pool: Pool) -> str:
 
 def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     """Return Warnings if the accepted successor is too small. They repeat none of :func:`clamp_events`."""
-    claim, reader, node = rotation.claim, rotation.reader, rotation.host
+    claim = rotation.claim
+    reader = rotation.reader
+    node = rotation.host
     pods = reschedulable_pods(reader.pods_on(claim.node_name))
     node = None if node is None else reader.node(node.name)
     failure = (
@@ -366,7 +369,8 @@ def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
 
 
 def _format_clamped_resource(cut: ClampedResource) -> str:
-    wanted, limit = format_quantity(cut.wanted), format_quantity(cut.limit)
+    wanted = format_quantity(cut.wanted)
+    limit = format_quantity(cut.limit)
     return f"{cut.resource}: {wanted} requested, {limit} available"
 
 

@@ -34,7 +34,8 @@ def claims_with_short_lead(view: View) -> list[Claim]:
     governed = view.governed
     if governed is None:
         return []
-    policy, schedule = governed.policy, governed.schedule
+    policy = governed.policy
+    schedule = governed.schedule
     # Nearly all NodeClaims of a NodePool have the same settings, so one of each kind is examined.
     kind = attrgetter("expire_after", "termination_grace_period", "deleting_since")
     samples = {kind(claim): claim for claim in view.obs.claims}
@@ -44,7 +45,8 @@ def claims_with_short_lead(view: View) -> list[Claim]:
 
 def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim]) -> PoolGauges:
     """Return the values of the NodePool's Prometheus gauges, such as the number of rotations in progress."""
-    pool, claims = view.pool, view.obs.claims
+    pool = view.pool
+    claims = view.obs.claims
     deadlines = (deadline(claim) for claim in claims if not claim.deleting)
     nearest = min((end for end in deadlines if end is not None), default=None)
     base_figures = PoolGauges(
@@ -64,8 +66,11 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     governed = view.governed
     if governed is None:
         return base_figures
-    policy, schedule, now = governed.policy, governed.schedule, view.now
-    eligible, ahead = decision.eligible, decision.ahead
+    policy = governed.policy
+    schedule = governed.schedule
+    now = view.now
+    eligible = decision.eligible
+    ahead = decision.ahead
     if eligible is None:
         eligible = sum(is_eligible(governed.situation, claim) for claim in claims)
         ahead = len(governed.situation.ahead.starts)

@@ -22,7 +22,8 @@ _MIN_AGE: Final = timedelta(minutes=1)
 
 def publish_health_unknown(obs: Observation, decision: Decision, upkeep: Upkeep) -> Upkeep:
     """Return the change that brings the NodePool's ``health-unknown`` annotation up to date."""
-    is_idle, stored = decision.step is Step.IDLE, obs.pool.health_unknown
+    is_idle = decision.step is Step.IDLE
+    stored = obs.pool.health_unknown
     events = (*decision.events, *upkeep.events) if is_idle else ()
     message = next((each.note for each in events if each.reason == Reason.HEALTH_UNKNOWN), None)
     is_recent = stored is not None and abs(obs.now - stored.at) < _MIN_AGE

@@ -37,7 +37,8 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         )
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
-        pool, policy = replace(pool, failures=None), DEFAULT_POLICY
+        pool = replace(pool, failures=None)
+        policy = DEFAULT_POLICY
     found = _held_by(pool, policy, now, suspended=False)
     yield from (each for each in found if not each.of_policy)
 

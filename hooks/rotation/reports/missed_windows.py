@@ -48,8 +48,10 @@ def report_missed_windows(view: View) -> Upkeep:
         return Upkeep()
     # In a lane that the policy does not have, every rotation in progress counts as that of another lane.
     obs = replace(view.obs, now=closed - SECOND, lane_number=governed.policy.parallelism + 1)
-    then, reader = Situation(obs, governed.policy), view.reader.briefly()
-    then.timetable, reservations = governed.situation.timetable, Reservations(then, reader)
+    then = Situation(obs, governed.policy)
+    reader = view.reader.briefly()
+    then.timetable = governed.situation.timetable
+    reservations = Reservations(then, reader)
     unreported = [
         claim
         for claim in _left_over(view, then)[:MAX_EVENTS]
@@ -88,7 +90,8 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
 
 
 def _blocker(candidate: Candidate) -> StartBlocker | None:
-    then, claim = candidate.situation, candidate.claim
+    then = candidate.situation
+    claim = candidate.claim
     if blocker := start.pool_blocker(then, _STOPPING_CHECKS) or claim_is_ready(then, claim):
         return blocker
     if _is_in_window(then, claim.failed_at):
@@ -129,7 +132,8 @@ def _describe(then: Situation, blocker: StartBlocker | None) -> str:
 
 
 def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | None) -> EmitEvent:
-    closed, expiry = then.now + SECOND, deadline(claim)
+    closed = then.now + SECOND
+    expiry = deadline(claim)
     # A window after the last start still saves the node if the rotation takes its usual time.
     left = then.timetable.calendar.count(closed, (expiry or NEVER) - time_to_delete(then.policy))
     outlook = (

@@ -134,7 +134,8 @@ def pull_events(
 
 def _unavailable_event(rotation: GovernedRotation, record: PullRecord) -> EmitEvent:
     """Return the Warning for a cluster without image volumes, which all rotations of the NodePool share."""
-    pool, policy = rotation.pool, rotation.policy
+    pool = rotation.pool
+    policy = rotation.policy
     name = event_name(pool.uid, names.PRE_PULL_UNAVAILABLE, policy.uid, str(policy.generation))
     note = (
         "noderotation cannot pull images in advance, so nodes are rotated without the pre-pull. "

@@ -18,7 +18,8 @@ from hooks.rotation.reports.events import event_about, event_name
 
 def with_request_completed_event(obs: Observation, decision: Decision) -> Decision:
     """Add an Event to a sync's result (``decision``) once all nodes that a user asked to rotate are gone."""
-    pool, due_before = obs.pool, obs.pool.due_before
+    pool = obs.pool
+    due_before = obs.pool.due_before
     if not isinstance(due_before, datetime):
         return decision
     stamp = format_timestamp(due_before)

@@ -84,7 +84,9 @@ def report_surge_wait(
 
     ``why`` is the cause of the wait, and ``began`` is the start of the rotation attempt.
     """
-    claim, now, pod = replace(rotation.claim, started_at=began), rotation.now, rotation.view.pod
+    claim = replace(rotation.claim, started_at=began)
+    now = rotation.now
+    pod = rotation.view.pod
     warning = why.traits.event is not None and now >= warning_starts_at(rotation, why, began)
     if why is Reason.SURGE_NOT_CREATED:
         hint = advise_on_rejection(detail)

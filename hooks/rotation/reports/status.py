@@ -115,7 +115,9 @@ def status_of(
     """
     # `pools` can be in any order, and does not need to include NodePools that the policy does not select.
     policy_standing = group_selected_pools(policy, policies, pools)
-    window_open, next_window, next_change = None, None, None
+    window_open = None
+    next_window = None
+    next_change = None
     holds = [hold for pool in policy_standing.governed for hold in pool_held_by(pool, policy, now)]
     if isinstance(policy, Policy):
         window_open = open_occurrence(policy.windows, now) is not None

@@ -57,7 +57,8 @@ def report_drain_problems(
 def _report_stuck_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
-    reader, claim = rotation.brief_reader, rotation.claim
+    reader = rotation.brief_reader
+    claim = rotation.claim
     blockers = describe_blockers(reader, claim.node_name, rotation.now)
     try:
         current_claim = reader.claim(claim.name)
@@ -79,7 +80,8 @@ def _report_endless_drain(
     rotation: Rotation, since: datetime
 ) -> tuple[tuple[LogLine, ...], tuple[EmitEvent, ...]]:
     """Return a log line and an Event if the draining Node has Pods that can never be evicted."""
-    reader, claim = rotation.brief_reader, rotation.claim
+    reader = rotation.brief_reader
+    claim = rotation.claim
     # noderotation also looks for such Pods before deleting a NodeClaim. This report covers a cause that
     # appeared after the drain began.
     pods = _read_or_none(lambda: reader.pods_on(claim.node_name)) or ()

@@ -18,7 +18,8 @@ _MAX_NAMES_LENGTH: Final = 300
 
 def halt_of(pool: Pool, policy: Policy) -> Failures | None:
     """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
-    safety, failures = policy.safety, pool.failures
+    safety = policy.safety
+    failures = pool.failures
     halted = safety.enforce and failures is not None and failures.count >= safety.failure_threshold
     return failures if halted else None
 
@@ -37,7 +38,8 @@ def name_image(revision: Revision | None) -> str:
 
 def describe_failure(failures: Failures) -> str:
     """Return sentences that say how the last rotation failed verification, and on which image."""
-    move, workloads = failures.move, name_workloads(failures.move.workloads)
+    move = failures.move
+    workloads = name_workloads(failures.move.workloads)
     what = f"these workloads did not recover: {workloads}"
     if failures.node_failed:
         what = f"the new Node {move.successor} turned NotReady"

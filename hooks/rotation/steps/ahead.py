@@ -12,7 +12,8 @@ from hooks.rotation.state.annotations import Changes
 
 def starts_early(candidate: Candidate, ahead: Ahead) -> bool:
     """Return whether the NodeClaim was selected because the plan ``ahead`` asks for an early rotation."""
-    claim, situation = candidate.claim, candidate.situation
+    claim = candidate.claim
+    situation = candidate.situation
     for_drift = claim.drifted and rotates_for_drift(situation.policy, situation.pool)
     is_reserve = claim.name in ahead.reserves and not for_drift
     return is_reserve or ahead.is_due(claim.name, situation.now)

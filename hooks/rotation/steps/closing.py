@@ -100,8 +100,12 @@ class _Review:
     def __init__(
         self, view: View, situation: Situation, jobs: Jobs, closed: list[Node], busy: list[Claim]
     ) -> None:
-        self._view, self._situation, self._jobs, self._closed = view, situation, jobs, closed
-        self._lead, self._busy = min(jobs.close_before, HORIZON), busy
+        self._view = view
+        self._situation = situation
+        self._jobs = jobs
+        self._closed = closed
+        self._lead = min(jobs.close_before, HORIZON)
+        self._busy = busy
         self._patience = self._lead or _DEFAULT_PATIENCE
         margin = max(min(situation.schedule.start_interval, self._lead), DEFAULT_RESYNC_DELAY)
         until = add_clamped(view.now, self._lead + margin)
@@ -121,7 +125,8 @@ class _Review:
 
     def upkeep(self) -> Upkeep:
         """Return this sync's writes. A sync that reopens a Node closes none, so the limit always applies."""
-        view, checks = self._view, self._checks
+        view = self._view
+        checks = self._checks
         reasons = {node.name: why for node in self._closed if (why := self._why_reopen(node))}
         reasons = reasons or self._surplus()
         closings: tuple[Write, ...] = ()
@@ -270,7 +275,8 @@ class _Review:
         nodes = [claim.node_name for claim in claims if _is_wanted(self._checks.confirm(claim))]
         if not nodes:
             return ()
-        view, reader = self._view, self._checks.reader
+        view = self._view
+        reader = self._checks.reader
         # The request can lack a freeze, or a Node that an earlier sync or another replica has just closed.
         selector = Selector(
             ((names.NODEPOOL_LABEL, view.pool.name),), (Requirement(names.CLOSED, "Exists"),)

@@ -22,7 +22,9 @@ from hooks.rotation.reports.events import attempt_event, event_about, event_name
 
 def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...], datetime | None]:
     """Return the writes that take the old Node out or put it back, and the time at which the wait ends."""
-    claim, now, objection = rotation.claim, rotation.now, rotation.objection
+    claim = rotation.claim
+    now = rotation.now
+    objection = rotation.objection
     node = rotation.view.node_named(claim.node_name)
     is_out = node is not None and node.excluded_by_us
     is_last_obstacle = objection is not None and objection.reason is Reason.DEREGISTERING
@@ -56,7 +58,8 @@ def skipped_wait_events(rotation: GovernedRotation) -> tuple[EmitEvent, ...]:
     plan = _plan(rotation) if rotation.is_surge else Deregistration()
     if not plan.skipped:
         return ()
-    pool, reason = rotation.pool, names.DEREGISTRATION_SKIPPED
+    pool = rotation.pool
+    reason = names.DEREGISTRATION_SKIPPED
     note = with_period(
         f"Node {rotation.claim.node_name} is drained without waiting for surge.deregistrationDelay, "
         f"because {plan.skipped}"

@@ -134,8 +134,12 @@ def _free_successor(rotation: GovernedRotation) -> tuple[Write, ...]:
 
 
 def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
-    pool, claim, now, safety = rotation.pool, rotation.claim, rotation.now, rotation.policy.safety
-    policy, lane = rotation.policy, rotation.lane
+    pool = rotation.pool
+    claim = rotation.claim
+    now = rotation.now
+    safety = rotation.policy.safety
+    policy = rotation.policy
+    lane = rotation.lane
     # Of all hazards, a lasting one that refuses the eviction has the earliest last chance.
     earliest = Queued(claim, not_before=first_forced_start(policy, claim, ALWAYS, now))
     if (
@@ -202,7 +206,9 @@ def withdraw_fallback(rotation: GovernedRotation) -> Decision:
 
 def draining(rotation: Rotation) -> Decision:
     """Wait for Karpenter to drain the old node, and report the drain as stuck if it takes too long."""
-    claim, lane, now = rotation.claim, rotation.lane, rotation.now
+    claim = rotation.claim
+    lane = rotation.lane
+    now = rotation.now
     since = claim.deleting_since or now
     grace = claim.termination_grace_period
     max_drain_time = (grace if isinstance(grace, timedelta) else ASSUMED_GRACE_PERIOD) + SYNC_MARGIN

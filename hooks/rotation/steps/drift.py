@@ -33,7 +33,8 @@ def record_drift_start(view: View, claim: Claim) -> Changes:
 
 def review_drift_probe(view: View) -> Upkeep:
     """Return the changes that record the result of the NodePool's drift probe, and report a drift loop."""
-    probe, policy = view.pool.drift_probe, view.governance.policy
+    probe = view.pool.drift_probe
+    policy = view.governance.policy
     if probe is None:
         return Upkeep()
     updated = _advance(view, probe) if probe.template == view.pool.template_hash else None

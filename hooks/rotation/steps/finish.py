@@ -30,7 +30,8 @@ from hooks.rotation.steps.protect import record_successor, unprotect
 
 def stand_down(view: View) -> Decision:
     """Undo the rotation's changes to Nodes, such as the cordon, because the NodePool is being deleted."""
-    anchor, writes = view.lane.anchor, unprotect(view)
+    anchor = view.lane.anchor
+    writes = unprotect(view)
     # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
 
@@ -42,7 +43,8 @@ def completed(view: View) -> Decision:
         return view.stop(changed)
     announce = events.completed_event(view)
     report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
-    policy, move = view.governance.policy, view.lane.moving
+    policy = view.governance.policy
+    move = view.lane.moving
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
     kept = move.successor if move and policy and policy.safety.enforce else None
     released = (write for write in unprotect(view) if write.node != kept)
@@ -106,7 +108,8 @@ def expired(rotation: Rotation) -> Decision:
 
 def governance_lost(rotation: Rotation) -> Decision:
     """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more."""
-    claim, view = rotation.claim, rotation.view
+    claim = rotation.claim
+    view = rotation.view
     has_new_node = any(
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
     )

@@ -89,7 +89,8 @@ def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
 
 def record_larger_node(rotation: GovernedRotation) -> Changes:
     """Return the change to the old NodeClaim that records whether Karpenter has launched a larger node."""
-    pod, recorded = rotation.view.pod, rotation.claim.larger_node
+    pod = rotation.view.pod
+    recorded = rotation.claim.larger_node
     if pod is None:
         return {names.LARGER_NODE: None} if recorded == LargerNode.LAUNCHED else {}
     given_up_at = larger_node_deadline(rotation)

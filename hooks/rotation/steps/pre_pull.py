@@ -72,7 +72,8 @@ def advance_pre_pull(rotation: GovernedRotation, *, settled: bool) -> PullProgre
 
     ``settled`` means that the successor is accepted, protected and recorded.
     """
-    settings, host = rotation.policy.pre_pull, rotation.host
+    settings = rotation.policy.pre_pull
+    host = rotation.host
     if settings is None or host is None:
         return PullProgress()
     objection = rotation.objection
@@ -118,7 +119,8 @@ class _Pull:
 
     def _open_record(self, attempt: datetime) -> PullRecord:
         """Return the stored record, or a new one if the successor or the set of images has changed."""
-        stored, host = self._stored, self._host.name
+        stored = self._stored
+        host = self._host.name
         if stored is None:
             return PullRecord(attempt, host, self._now)
         if stored.node == host and not stored.complete:
@@ -242,7 +244,8 @@ class _Pull:
         return None
 
     def _creation_problem(self, record: PullRecord) -> tuple[PullProblem, str] | None:
-        rotation, since = self._rotation, record.requested
+        rotation = self._rotation
+        since = record.requested
         if since is None or self._now - since <= PLACEHOLDER_CREATION_TIMEOUT:
             return None
         rejection = ""

@@ -100,7 +100,9 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     For example, the new Node is unusable if it is due for rotation itself, or if the old node's Pods do not
     fit on it. The label keeps placeholder Pods off the Node.
     """
-    view, claim, host = rotation.view, rotation.claim, successor_node(rotation)
+    view = rotation.view
+    claim = rotation.claim
+    host = successor_node(rotation)
     owner = None if host is None else view.claim_of(host)
     if host is None or owner is None:
         return None

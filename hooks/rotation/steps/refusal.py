@@ -113,7 +113,8 @@ def respond_to_refusals(
 
 def _end_rotation(view: View) -> Decision:
     """Abort the rotation. If it is already aborted, end it without recording anything on the NodeClaim."""
-    lane, claim = view.lane, view.claim
+    lane = view.lane
+    claim = view.claim
     stopped = view.stop(Reason.WRITE_REFUSED)
     if claim is None or lane.abort != claim.name:
         # Metacontroller writes the NodePool's annotations, so they do not depend on the refused permission.

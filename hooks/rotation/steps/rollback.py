@@ -159,7 +159,8 @@ def retry(rotation: GovernedRotation) -> Decision:
 
 def rest(rotation: GovernedRotation) -> Decision:
     """End a failed rotation that cannot be retried yet, so that the NodePool can rotate another node."""
-    claim, last = rotation.claim, rotation.pool.last_failure_at
+    claim = rotation.claim
+    last = rotation.pool.last_failure_at
     unreported = _unreported_failure(rotation) or ()
     annotations = clear_rotation(rotation.lane)
     failed_at = claim.failed_at
@@ -277,7 +278,8 @@ def _postpone_attempt(
 def _record_wait(rotation: GovernedRotation) -> Changes:
     """Return the annotation that records that the successor is not to blame for the timeout, if it is not."""
     # The cause of the wait may be gone by the next sync, which then could not tell it from a failure.
-    started_at, objection = rotation.started_at, rotation.objection
+    started_at = rotation.started_at
+    objection = rotation.objection
     if started_at is None or objection is None or objection != _reason_to_wait(rotation):
         return {}
     return {names.WAITED_ATTEMPT: format_timestamp(started_at)}
@@ -325,7 +327,8 @@ def _advice_after_timeout(rotation: GovernedRotation) -> str:
 
 def _was_frozen(rotation: GovernedRotation) -> bool:
     """Return whether the NodePool's ``freeze`` annotation paused rotations during part of this attempt."""
-    until, started_at = rotation.pool.freeze, rotation.started_at or rotation.now
+    until = rotation.pool.freeze
+    started_at = rotation.started_at or rotation.now
     freeze_overlapped = isinstance(until, datetime) and until > started_at
     return rotation.view.frozen or freeze_overlapped or rotation.claim.was_frozen
 
@@ -363,7 +366,8 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
 
     A failure stays unreported if a sync marks the NodeClaim ``failed`` and then crashes.
     """
-    claim, last = rotation.claim, rotation.pool.last_failure_at
+    claim = rotation.claim
+    last = rotation.pool.last_failure_at
     failed_at = claim.failed_at
     if not isinstance(failed_at, datetime) or isinstance(last, Malformed):
         return None

@@ -34,11 +34,14 @@ _MAX_WORKLOADS: Final = 250
 
 def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     """Return the changes that record this sync's setbacks and successes, and that begin or end a halt."""
-    policy, failures = view.governance.policy, view.pool.failures
-    upkeep, broken = Upkeep(), _still_broken(view, decision, review)
+    policy = view.governance.policy
+    failures = view.pool.failures
+    upkeep = Upkeep()
+    broken = _still_broken(view, decision, review)
     if review.succeeded and policy is not None and halt_of(view.pool, policy) is None:
         # Only a success resets the count. A changed template may have fixed nothing.
-        failures, broken = None, _cleared(broken)
+        failures = None
+        broken = _cleared(broken)
     for setback in review.setbacks:
         identities = {each.workload.identity for each in setback.broken}
         broken = [*(e for e in broken if e.workload.identity not in identities), *setback.broken]
@@ -54,7 +57,8 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
             name = event_name(event.name, setback.broken[0].workload.title)
             upkeep += Upkeep(writes=(replace(event, name=name),))
     if policy is not None and not policy.safety.enforce:
-        failures, broken = None, []
+        failures = None
+        broken = []
     # A halt outlasts a policy that is missing or invalid for a while.
     halt = None if policy is None else halt_of(view.pool, policy)
     if policy is not None and halt is not None and failures is halt:
@@ -73,7 +77,8 @@ def _store(view: View, failures: Failures | None, unrecovered: Unrecovered) -> U
 
 def _still_broken(view: View, decision: Decision, review: Review) -> list[Broken]:
     """Return the recorded workloads, without those that this sync finds to have recovered."""
-    recorded, policy = list(view.pool.unrecovered.broken), view.governance.policy
+    recorded = list(view.pool.unrecovered.broken)
+    policy = view.governance.policy
     if not recorded:
         return recorded
     # An outdated entry skips no node, because the check reads the workload. So nothing is read between
@@ -94,7 +99,8 @@ def _cleared(broken: Sequence[Broken]) -> list[Broken]:
 
 def _failure_of(view: View, setback: Setback, suspects: Sequence[Broken]) -> Failures:
     """Return the record of a failed rotation, together with the earlier ones that it now counts as failed."""
-    move, successor = setback.move, successor_claim(view.obs.claims, setback.move)
+    move = setback.move
+    successor = successor_claim(view.obs.claims, setback.move)
     workloads = {each.identity: each for each in (*move.workloads, *(e.workload for e in suspects))}
     # Pods that were created since then count as moved. After a node's failure, the time measures its life.
     starts = [move.started]

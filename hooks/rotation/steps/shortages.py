@@ -23,7 +23,8 @@ _DRAIN_TIME: Final = timedelta(hours=1)
 def record_shortages(candidate: Candidate) -> Changes:
     """Return the change of the NodePool's ``shortages`` annotation for a rotation that starts now."""
     situation = candidate.situation
-    now, stored = situation.now.replace(microsecond=0), situation.pool.shortages.workloads
+    now = situation.now.replace(microsecond=0)
+    stored = situation.pool.shortages.workloads
     until = add_clamped(now, max_rotation_time(situation.policy, _DRAIN_TIME))
     found = tuple(shortages_on(candidate.reader, candidate.claim.node_name, now, until))
     titles = {each.workload for each in found}

@@ -101,7 +101,8 @@ def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBloc
 
 def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     """Return the changes that start a rotation, unless another node must get its chance first."""
-    claim, mode = candidate.claim, candidate.mode
+    claim = candidate.claim
+    mode = candidate.mode
     if turn := fresh_drift_blocker(candidate) or turn_blocker(
         view.obs, view.reader, selection.workloads
     ):
@@ -230,7 +231,8 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
     """Return the Warning that a node deleted by an earlier rotation has not been replaced in time."""
-    pool, day = view.pool, view.now.date().isoformat()
+    pool = view.pool
+    day = view.now.date().isoformat()
     # The name makes the Event appear once a day for each such rotation.
     name = event_name(pool.uid, blocker.reason, str(view.lane.last_rotation_at), day)
     note = (

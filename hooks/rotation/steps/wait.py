@@ -68,7 +68,9 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     This also cordons the old node. The placeholder Pod requests capacity for the old node's Pods, which
     makes Karpenter provision the new node.
     """
-    claim, now, view = rotation.claim, rotation.now, rotation.view
+    claim = rotation.claim
+    now = rotation.now
+    view = rotation.view
     started_at = rotation.started_at or now
     rejection = reject_unsuitable_successor(rotation)
     # Every sync restores missing annotations on the NodeClaim, such as `state: pending`. If the policy has
@@ -81,12 +83,14 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     has_host = placeholder.placeholder is not None and rejection is None
     pull = advance_pre_pull(rotation, settled=not writes) if has_host else PullProgress()
     deregistration, deregistered_by = advance_deregistration(rotation)
-    reason, detail = placeholder.reason, placeholder.detail
+    reason = placeholder.reason
+    detail = placeholder.detail
     if view.frozen and rotation.placeholder_is_running:
         # The placeholder Pod is running, so only the freeze blocks the drain.
         reason = Reason.FROZEN
     elif placeholder.placeholder is not None and rotation.objection is not None:
-        reason, detail = rotation.objection.reason, rotation.objection.detail
+        reason = rotation.objection.reason
+        detail = rotation.objection.detail
     reason, detail = explain_slow_surge(rotation, reason, detail, started_at)
     frozen_until = view.pool.freeze if isinstance(view.pool.freeze, datetime) else None
     resync_times = (
@@ -160,7 +164,8 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     # Count the Ready Pods again too. The successor is known now, which decides whether this is a canary.
     # The request's copy of the successor may still lack its Node's name and its image, so use the one that
     # the checks have just read.
-    view, host = rotation.view, rotation.host
+    view = rotation.view
+    host = rotation.host
     successor = (
         None if host is None else read_claim_of_node(rotation.reader, host, rotation.successor)
     )

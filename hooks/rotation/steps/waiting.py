@@ -44,7 +44,9 @@ def may_wait_from(policy: Policy, since: datetime) -> datetime:
 
 def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
     """Return the changes that record that the drain, which began at ``since``, only waits."""
-    governed, lane, now = rotation.view.governed, rotation.lane, rotation.now
+    governed = rotation.view.governed
+    lane = rotation.lane
+    now = rotation.now
     if governed is None:
         return Upkeep()
     earliest = may_wait_from(governed.policy, since)
@@ -62,7 +64,8 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
 
 def release_due_successor(rotation: Rotation, successor: Claim) -> tuple[UnprotectNode, ...]:
     """Return the write that lets the successor be rotated, if the drain has lasted until that node is due."""
-    governed, node = rotation.view.governed, rotation.view.node_named(successor.node_name)
+    governed = rotation.view.governed
+    node = rotation.view.node_named(successor.node_name)
     if governed is None or node is None or not marked_for(node, rotation.claim.name):
         return ()
     is_due = claim_is_due(governed.situation, successor) is None
@@ -71,7 +74,10 @@ def release_due_successor(rotation: Rotation, successor: Claim) -> tuple[Unprote
 
 def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> Upkeep:
     """Mark a drain that only waits, and release the workloads that have left its node and recovered."""
-    claim, lane, now, reader = rotation.claim, rotation.lane, rotation.now, rotation.brief_reader
+    claim = rotation.claim
+    lane = rotation.lane
+    now = rotation.now
+    reader = rotation.brief_reader
     remaining = pods_to_drain(reader.pods_on(claim.node_name))
     pods = [pod for pod in remaining if is_disrupted(pod) or pod.deleting]
     if not pods:
@@ -106,7 +112,8 @@ def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
     That happens once its revision is proven, or when a node would otherwise expire. In the second case,
     the next rotation is a canary again, and cannot be a forced one.
     """
-    reader, now = rotation.brief_reader, rotation.now
+    reader = rotation.brief_reader
+    now = rotation.now
     if any(lags_during_drain(reader, situation.obs.claims, move, each) for each in move.workloads):
         return Upkeep()
     soak = situation.policy.safety.canary_soak

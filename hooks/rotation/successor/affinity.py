@@ -165,10 +165,8 @@ def choose_node_affinity(
     kept = [key for key in policy.required if key not in (*reserved, *relaxed)]
     required: list[Requirement] = []
     for key in dict.fromkeys((*kept, *pod_requirements)):
-        from_policy, from_pods = (
-            requirements_matching_node((key,) if key in kept else (), *sources),
-            pod_requirements.get(key, ()),
-        )
+        from_policy = requirements_matching_node((key,) if key in kept else (), *sources)
+        from_pods = pod_requirements.get(key, ())
         required += (
             (intersect_requirements((*from_policy, *from_pods), ()) or from_pods)
             if from_pods

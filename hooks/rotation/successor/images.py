@@ -62,7 +62,8 @@ def images_to_pull(pods: Iterable[Pod], settings: PrePull) -> ImageList:
             if image.reference not in found or always:
                 policy = "Always" if always else "IfNotPresent"
                 found[image.reference] = WantedImage(image.reference, policy, pod)
-    valid, invalid = list[WantedImage](), list[WantedImage]()
+    valid = list[WantedImage]()
+    invalid = list[WantedImage]()
     for reference in sorted(found):
         (valid if is_valid_reference(reference) else invalid).append(found[reference])
     wanted = {_key(image): image for image in valid[:MAX_IMAGES]}

@@ -76,7 +76,8 @@ def larger_requests(
             raised = {**raised, cut.resource: cut.wanted}
         elif cut.exceeds_band:
             raised = {**raised, cut.resource: cut.limit + 1}
-    requests, rules = max_resources(size.requests, raised), (*pool.requirements, *required)
+    requests = max_resources(size.requests, raised)
+    rules = (*pool.requirements, *required)
     if not raised or any(_is_largest(old, name, rules) for name in raised):
         return None
     return None if exceeded_limits(pool, sum_resources((requests, size.daemons))) else requests

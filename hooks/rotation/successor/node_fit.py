@@ -173,7 +173,8 @@ def _check_volumes(
     for pod, volume in (
         (moving, item) for moving in moving_pods for item in moving.volumes if item.driver
     ):
-        driver, limit = volume.driver, limits.get(volume.driver)
+        driver = volume.driver
+        limit = limits.get(volume.driver)
         attached.add((driver, pod.namespace, volume.claim))
         if driver not in limits:
             yield FitFailure(
@@ -311,7 +312,8 @@ def _check_resources(
     devices: Resources,
 ) -> Iterator[FitFailure]:
     """Yield a failure for each request of the old node's Pods, such as CPU, that the new node cannot meet."""
-    zero, used = Fraction(0), total_requests(host_pods)
+    zero = Fraction(0)
+    used = total_requests(host_pods)
     free = {
         name: available - used.get(name, zero)
         for name, available in (host.allocatable or {}).items()
@@ -323,10 +325,8 @@ def _check_resources(
             remaining[name] = available - amount
             # The shortfall applies only to the total. Each single Pod must fit without it.
             if amount > max(min(available + shortfall.get(name, zero), free.get(name, zero)), zero):
-                requested_text, available_text = (
-                    format_quantity(amount),
-                    format_quantity(max(available, zero)),
-                )
+                requested_text = format_quantity(amount)
+                available_text = format_quantity(max(available, zero))
                 # A device plugin advertises its resource only some time after the node has started.
                 advertised = (host.allocatable or {}).get(name, zero)
                 absent = is_extended(name) and advertised < devices.get(name, 1)

@@ -117,7 +117,8 @@ def _other_instance_sizes(
 
     The sizes come from the CPU counts in the NodePool's template, and from the NodePool's other NodeClaims.
     """
-    capacity, allocatable = instance_capacity(old), old.allocatable or {}
+    capacity = instance_capacity(old)
+    allocatable = old.allocatable or {}
     cpu_requirements = (
         r for r in obs.pool.requirements if r.key.endswith("-cpu") and r.operator == "In"
     )

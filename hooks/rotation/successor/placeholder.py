@@ -177,13 +177,15 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
     ):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
-    clamped, tentative = sizing.clamped, _NONE
+    clamped = sizing.clamped
+    tentative = _NONE
     if _needs_larger_node(sizing, context) and (
         larger := larger_requests(
             pool, claim, node, replace(sizing, requests=requests), node_rules.required
         )
     ):
-        requests, clamped = larger, replace(clamped, outcome=ClampOutcome.ENLARGED)
+        requests = larger
+        clamped = replace(clamped, outcome=ClampOutcome.ENLARGED)
         tentative = {names.TENTATIVE_SIZE: TentativeSize.LARGER.value}
     elif (
         clamped.outcome is ClampOutcome.CLAMPED
@@ -299,7 +301,8 @@ def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
 
     An example is a node that runs 100 of at most 110 Pods, which request half of its CPU and memory.
     """
-    allocatable, count = claim.allocatable or {}, sizing.census.counted
+    allocatable = claim.allocatable or {}
+    count = sizing.census.counted
     shares = (
         sizing.requests.get(name, 0) / allocatable[name]
         for name in ("cpu", "memory")

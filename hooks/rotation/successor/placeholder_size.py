@@ -72,7 +72,8 @@ def compute_placeholder_size(
     # A device plugin that is restarting advertises less than the running Pods already have.
     in_use = total_requests(pod for pod in pods if pod.phase == "Running")
     devices = {name: amount for name, amount in in_use.items() if is_extended(name)}
-    actual, planned = max_resources(node.allocatable or {}, devices), claim.allocatable or {}
+    actual = max_resources(node.allocatable or {}, devices)
+    planned = claim.allocatable or {}
     reduced, clamped = clamp_requests(
         {**wanted, PODS_RESOURCE: Fraction(census.counted)},
         {**daemons, PODS_RESOURCE: Fraction(len(daemon_requests(pods, expected_daemons)))},
@@ -222,7 +223,8 @@ def clamp_requests(
     """
     # The new node is assumed to have the old instance type. `daemons` is what the DaemonSets request. A
     # resource missing from `planned` is not capped.
-    planned, actual = planned or {}, actual or {}
+    planned = planned or {}
+    actual = actual or {}
     cuts: tuple[ClampedResource, ...] = ()
     for name in sorted(wanted.keys() & planned.keys()):
         limit = max(planned[name] - daemons.get(name, _ZERO), _ZERO)

@@ -46,5 +46,6 @@ def size_class(policy: Policy, claim: Claim, node: Node, pods: Sequence[Pod]) ->
 
 def may_take_each_others_node(one: str, other: str) -> bool:
     """Return whether placeholder Pods of the two size classes must not wait for a node at the same time."""
-    (zone, _, size), (other_zone, _, other_size) = one.partition(" "), other.partition(" ")
+    (zone, _, size) = one.partition(" ")
+    (other_zone, _, other_size) = other.partition(" ")
     return size != other_size and (zone == other_zone or _ANY_ZONE in {zone, other_zone})

@@ -79,7 +79,8 @@ def find_template_problem(
             _check_static_pool(pool, old, moving_pods, label_requirements) if ignores_pods else None
         )
     )
-    (_, max_cpus), old_cpus = cpu_count_range(pool), ceil((old.allocatable or {}).get("cpu", 0))
+    (_, max_cpus) = cpu_count_range(pool)
+    old_cpus = ceil((old.allocatable or {}).get("cpu", 0))
     if problem or max_cpus is None or max_cpus > old_cpus:
         return problem
     # `daemon_sets` is called only here, when the new node's CPU count has to be checked.
@@ -145,7 +146,8 @@ def _check_other_instance_types(
     For example, a Pod on the old node requires a certain instance family, and the NodePool no longer allows
     the old instance type and specifies no family.
     """
-    type_key, template_keys = names.INSTANCE_TYPE_LABEL, {rule.key for rule in pool.requirements}
+    type_key = names.INSTANCE_TYPE_LABEL
+    template_keys = {rule.key for rule in pool.requirements}
     # This check is for rotations that delete the old node before the new node exists. In that order,
     # the new node's labels cannot be checked in time.
     if not conflicting_requirement(type_key, old.labels, pool.requirements):
