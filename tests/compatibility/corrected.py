@@ -7,12 +7,19 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from tests.support.live import POD, POOL
+from tests.support.live import CLAIM, NODE, POD, POOL
 
 _AUTO_MODE: Final = {"group": "eks.amazonaws.com", "kind": "NodeClass", "name": "default"}
+_LONG_NAME: Final = "api-" + "x" * 66
+_SHORT_HOSTNAME: Final = {"metadata": {"labels": {"kubernetes.io/hostname": "api-long"}}}
 CAUSES: Final[dict[str, dict[str, Any]]] = {
     "0.1.0: a-claims-own-lifetime-counts": {
         POOL: {"api": {"spec": {"template": {"spec": {"nodeClassRef": _AUTO_MODE}}}}}
+    },
+    # No API server stores the hostname label of 70 characters that the tests of 0.1.0 had.
+    "0.1.0: name-longer-than-a-label": {
+        CLAIM: {_LONG_NAME: _SHORT_HOSTNAME},
+        NODE: {f"node-{_LONG_NAME}": _SHORT_HOSTNAME},
     },
     # The tests of 0.3.0 moved a Pod without recreating it. Only a moved Pod's recovery ends a halt.
     "0.3.0: halt, sync 27": {
