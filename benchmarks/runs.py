@@ -7,6 +7,8 @@ from statistics import median
 from typing import Final
 
 RUNS: Final = 3
+MOST_RUNS: Final = 5
+DECISIVE_LEAD: Final = 2
 BUILDING: Final = 3600
 """The timeout in seconds of a benchmark on a control plane, including the first build of its programs."""
 
@@ -16,24 +18,18 @@ def median_of_runs(measure: Callable[[], Mapping[str, float]]) -> dict[str, floa
     return _medians([measure() for _ in range(RUNS)])
 
 
-def require_below(
-    bounds: Mapping[str, float],
-    measure: Callable[[], Mapping[str, float]],
-    *,
-    lead: int = 2,
-    most: int = 5,
-) -> None:
-    """Assert that the median of up to ``most`` runs is below its bound for each figure.
+def require_below(bounds: Mapping[str, float], measure: Callable[[], Mapping[str, float]]) -> None:
+    """Assert that the median of up to five runs is below its bound for each figure that has a bound.
 
-    The runs end early once each figure has had ``lead`` more runs on one side of its bound than on the other.
+    The runs end early once each figure has had two more runs on one side of its bound than on the other.
     That rule favours neither result.
     """
     runs: list[Mapping[str, float]] = []
 
     def is_decided(name: str) -> bool:
-        return abs(sum(1 if run[name] < bounds[name] else -1 for run in runs)) >= lead
+        return abs(sum(1 if run[name] < bounds[name] else -1 for run in runs)) >= DECISIVE_LEAD
 
-    while len(runs) < most and not all(map(is_decided, bounds)):
+    while len(runs) < MOST_RUNS and not all(map(is_decided, bounds)):
         runs.append(measure())
     medians = _medians(runs)
     missed = [

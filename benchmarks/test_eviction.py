@@ -52,12 +52,8 @@ FIRST_PROBES: Final = 5
 """The number of probes before the first turn. Each turn is followed by one more."""
 SLOWED: Final = 0.9
 """A turn is repeated if the probe after it lowers the rate below this share. No latency has a say in that."""
-BOUNDS: Final = {
-    "p50 / reads": 3.0,
-    "p99 / direct, reading": 2.0,
-    "p99 / direct, patching": 2.0,
-    "p99 of evictions (ms)": 250.0,
-}
+BOUNDS: Final = {"p50 / reads": 3.0, "p99 of evictions (ms)": 250.0}
+"""The ratios of the 99th percentiles are only printed, because they depend mostly on the machine."""
 
 EVICTED: Final = "evicted"
 DENIED: Final = (
@@ -177,7 +173,7 @@ class Measured:
     rates: list[float] = field(default_factory=list)
 
     def figures(self) -> dict[str, float]:
-        """Return the figures that have bounds."""
+        """Return the figures whose medians are printed, including those that have bounds."""
         of, direct, reviews = Latencies.of, self.direct, self.reviews
         return {
             "p50 / reads": of(reviews.all).p50 / of(direct.reading).p50,

@@ -1,4 +1,9 @@
-"""What ``noderotation plan`` costs, from the start of its process to the last line."""
+"""What ``noderotation plan`` and ``suggest`` cost, from the start of their process to the last line.
+
+Seconds depend on the machine, so each bound on time is a ratio. It compares a command with a reference
+workload that runs just before it, or with the same command on a smaller cluster. Each bound is about
+twice the highest median that was measured.
+"""
 
 from __future__ import annotations
 
@@ -6,59 +11,112 @@ import json
 import sys
 from pathlib import Path
 from subprocess import run
+from typing import Any, NamedTuple
 
 import pytest
 
-from benchmarks.runs import median_of_runs, require_below
+from benchmarks.runs import median_of_runs
 from tests.forecast.dumps import Object, at, budget, dump, fleet, pod
 from tests.forecast.large_fleet import large_fleet
 
 # A process inherits the peak memory of the one that starts it, so a small one stands in between.
 MEASURE = """
 import resource, subprocess, sys
-subprocess.run([sys.executable, "-c", "from noderotation.commands.main import main; main()", *sys.argv[1:]])
+subprocess.run([sys.executable, "-c", *sys.argv[1:]])
 used = resource.getrusage(resource.RUSAGE_CHILDREN)
 unit = 1 if sys.platform == "darwin" else 1024
 print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stderr)
 """
+COMMAND = "from noderotation.commands.main import main; main()"
+REFERENCE = """
+import copy
+objects = [{"name": f"node-{n}", "labels": {"zone": n % 3}, "pods": [n, n + 1]} for n in range(1000)]
+for _ in range(150):
+    sorted(copy.deepcopy(objects), key=lambda each: (each["labels"]["zone"], each["name"]))
+"""
+"""Work for the interpreter that uses no code of noderotation. Changing it changes every bound."""
 
 
-def measured(folder: Path, objects: list[Object], span: str) -> dict[str, float]:
-    """Seconds of processor time, and megabytes."""
+class Usage(NamedTuple):
+    """The CPU time and the peak memory of a process, and its output."""
+
+    seconds: float
+    megabytes: float
+    output: str
+
+
+def usage_of(program: str, *arguments: str) -> Usage:
+    """Run a Python program in a new process."""
+    command = [sys.executable, "-c", MEASURE, program, *arguments]
+    done = run(command, capture_output=True, text=True, check=True)
+    seconds, megabytes = map(float, done.stderr.split()[-2:])
+    return Usage(seconds, megabytes, done.stdout)
+
+
+def measured(command: str, file: Path, *flags: str) -> tuple[dict[str, float], dict[str, Any]]:
+    """Run the reference and then a command. Return the command's figures and its JSON output."""
+    reference = usage_of(REFERENCE)
+    used = usage_of(COMMAND, command, str(file), "--at", at("0s"), "--output", "json", *flags)
+    figures = {
+        "seconds": used.seconds,
+        "megabytes": used.megabytes,
+        "seconds of the reference": reference.seconds,
+        "time / reference": used.seconds / reference.seconds,
+    }
+    return figures, json.loads(used.output)
+
+
+def measured_plan(folder: Path, objects: list[Object], span: str) -> dict[str, float]:
+    """Return the figures of one plan."""
     file = folder / "dump.json"
     file.write_text(dump(*objects))
-    flags = ["plan", str(file), "--for", span, "--at", at("0s"), "--output", "json"]
-    done = run([sys.executable, "-c", MEASURE, *flags], capture_output=True, text=True, check=True)
-    seconds, megabytes = map(float, done.stderr.split()[-2:])
-    summary = json.loads(done.stdout)["summary"]
-    print(
-        f"\n{file.stat().st_size / 1e6:.1f} MB for {span}: {seconds:.2f} s, {megabytes:.0f} MB; {summary}"
-    )
-    assert summary["rotations"] > 0
-    return {"seconds": seconds, "megabytes": megabytes}
+    figures, result = measured("plan", file, "--for", span)
+    print(f"\n{file.stat().st_size / 1e6:.1f} MB for {span}: {result['summary']}")
+    assert result["summary"]["rotations"] > 0
+    return figures
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
 def test_a_year_of_1000_nodes(tmp_path: Path, spread: float) -> None:
-    used = median_of_runs(lambda: measured(tmp_path, fleet(1000, 60, spread=spread), "365d"))
-    assert used["seconds"] < 10
+    def measure() -> dict[str, float]:
+        small = measured_plan(tmp_path, fleet(250, 60, spread=spread), "365d")
+        large = measured_plan(tmp_path, fleet(1000, 60, spread=spread), "365d")
+        return large | {"time / 250 nodes": large["seconds"] / small["seconds"]}
+
+    used = median_of_runs(measure)
+    assert used["time / reference"] < 10
+    # Work that grows with the square of the nodes would take up to 16 times as long.
+    assert used["time / 250 nodes"] < 4
     assert used["megabytes"] < 500
 
 
 @pytest.mark.parametrize("spread", [0.95, 0], ids=["of all ages", "born together"])
 def test_a_month_of_100_nodes(tmp_path: Path, spread: float) -> None:
     objects = fleet(100, 14, spread=spread)
-    # On a virtual machine, the same work can take almost twice the CPU time for several seconds.
-    require_below({"seconds": 1}, lambda: measured(tmp_path, objects, "30d"), lead=9, most=61)
+    used = median_of_runs(lambda: measured_plan(tmp_path, objects, "30d"))
+    assert used["time / reference"] < 3
+
+
+def with_large_pods(nodes: int) -> list[Object]:
+    """Return a cluster with 20 Pods of 5 KB on each node."""
+    ballast = {f"example.com/key-{n}": "x" * 65 for n in range(50)}
+    pods = [pod(f"app{n % 499}", f"api-{n // 20:04}", ballast) for n in range(nodes * 20)]
+    budgets = [budget(f"app{n}", 1) for n in range(200)]
+    return [*fleet(nodes, 60), *pods, *budgets]
 
 
 def test_a_dump_of_100_megabytes(tmp_path: Path, *, brief: bool) -> None:
-    size = 100 if brief else 1000
-    ballast = {f"example.com/key-{n}": "x" * 65 for n in range(50)}
-    pods = [pod(f"app{n % 499}", f"api-{n // 20:04}", ballast) for n in range(size * 20)]
-    budgets = [budget(f"app{n}", 1) for n in range(200)]
-    objects = [*fleet(size, 60), *pods, *budgets]
-    assert median_of_runs(lambda: measured(tmp_path, objects, "30d"))["seconds"] < 30
+    if brief:
+        pytest.skip("a brief run leaves out the largest input")
+
+    def measure() -> dict[str, float]:
+        small = measured_plan(tmp_path, with_large_pods(250), "30d")
+        large = measured_plan(tmp_path, with_large_pods(1000), "30d")
+        return large | {"time / 250 nodes": large["seconds"] / small["seconds"]}
+
+    used = median_of_runs(measure)
+    assert used["time / reference"] < 20
+    assert used["time / 250 nodes"] < 6
 
 
 def sharing_all_workloads(objects: list[Object]) -> list[Object]:
@@ -79,12 +137,10 @@ def test_suggest_for_150_nodes(tmp_path: Path, hours: str, *, shared: bool, brie
         pytest.skip("a brief run measures only one of the clusters")
     file, objects = tmp_path / "dump.json", large_fleet()
     file.write_text(dump(*(sharing_all_workloads(objects) if shared else objects)))
-    flags = ["suggest", str(file), "--at", at("0s"), "--output", "json", *hours.split()]
 
     def measure() -> dict[str, float]:
-        command = [sys.executable, "-c", MEASURE, *flags]
-        done = run(command, capture_output=True, text=True, check=True)
-        assert json.loads(done.stdout)["policies"]
-        return {"seconds": float(done.stderr.split()[-2])}
+        figures, result = measured("suggest", file, *hours.split())
+        assert result["policies"]
+        return figures
 
-    assert median_of_runs(measure)["seconds"] < 10
+    assert median_of_runs(measure)["time / reference"] < 10

@@ -7,6 +7,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from itertools import chain, cycle
 from pathlib import Path
 from typing import Final, NamedTuple, Self
 
@@ -22,7 +23,7 @@ from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from simulator.cluster.objects import name_of
 from simulator.cluster.store.store import ObjectStore
 from tests.e2e.installation import python_path
-from tests.e2e.processes import Child, answers
+from tests.e2e.processes import Child, answers, free_ports
 from tests.scenarios.embedded_hooks import TOKEN
 from tests.scenarios.embedded_stage import EmbeddedStage, _kubeconfig
 
@@ -59,15 +60,22 @@ class CountingApiServer(ApiServer):
 
 
 class LargeStage(EmbeddedStage):
-    """A stage whose hook server is gunicorn. All NodeClaims of the crowd belong to the rotated NodePool."""
+    """A stage whose hook server is gunicorn. All NodeClaims of the crowd belong to the rotated NodePool.
 
-    def __init__(self, name: str) -> None:
+    With several ``replicas``, each call of a hook goes to the next replica.
+    """
+
+    def __init__(self, name: str, replicas: int = 1) -> None:
         super().__init__(name, pace=Pace(spread=0))
         with self._api_server:
             pass  # This closes the socket of the API server that is replaced.
         self._api_server = self.api_server = CountingApiServer(self.cluster.store)
         self.syncs: list[Sync] = []
         self.more_claims = b""
+        self.ports = [self.hooks.port, *free_ports(replicas - 1)]
+        self._servers: list[Child] = []
+        self._processes: list[list[Path]] = []
+        """For each replica, the folders of its processes in /proc."""
         self._folder = tempfile.TemporaryDirectory()
         self.clock_file = Path(self._folder.name) / "clock"
 
@@ -86,31 +94,36 @@ class LargeStage(EmbeddedStage):
         self.write_clock()
         (folder / "token").write_text(TOKEN)
         (folder / "kubeconfig").write_text(_kubeconfig(self.api_server.url))
-        environment = {
-            # The Dockerfile sets this too.
-            "MALLOC_ARENA_MAX": "1",
-            "CLOCK_FILE": str(self.clock_file),
-            "KUBECONFIG": str(folder / "kubeconfig"),
-            "NODEROTATION_BIND": f"127.0.0.1:{self.hooks.port}",
-            "NODEROTATION_TOKEN_FILE": str(folder / "token"),
-            "NODEROTATION_NAMESPACE": names.NAMESPACE,
-            **python_path(),
-        }
-        command = (sys.executable, "-P", str(Path(__file__).with_name("serve.py")), "serve")
-        self._server = Child("hooks", command, folder, environment)
-        self._server.await_healthy(answers(f"{self.hooks_url}/readyz"))
-        pid = self._server.pid
-        workers = (PROC / f"{pid}/task/{pid}/children").read_text().split()
-        self._processes = [PROC / each for each in (str(pid), *workers)]
+        for port in self.ports:
+            self._start_replica(port)
         self.cluster.metacontroller.dial = lambda url, timeout, token: _Timed(
             self, url, timeout, token
         )
         self._install_controllers()
 
+    def _start_replica(self, port: int) -> None:
+        folder = Path(self._folder.name)
+        environment = {
+            # The Dockerfile sets this too.
+            "MALLOC_ARENA_MAX": "1",
+            "CLOCK_FILE": str(self.clock_file),
+            "KUBECONFIG": str(folder / "kubeconfig"),
+            "NODEROTATION_BIND": f"127.0.0.1:{port}",
+            "NODEROTATION_TOKEN_FILE": str(folder / "token"),
+            "NODEROTATION_NAMESPACE": names.NAMESPACE,
+            **python_path(),
+        }
+        command = (sys.executable, "-P", str(Path(__file__).with_name("serve.py")), "serve")
+        server = Child(f"hooks-{port}", command, folder, environment)
+        self._servers.append(server)
+        server.await_healthy(answers(f"http://127.0.0.1:{port}/readyz"))
+        workers = (PROC / f"{server.pid}/task/{server.pid}/children").read_text().split()
+        self._processes.append([PROC / each for each in (str(server.pid), *workers)])
+
     @override
     def __exit__(self, *_: object) -> None:
-        if hasattr(self, "_server"):
-            self._server.stop()
+        for server in self._servers:
+            server.stop()
         super().__exit__()
         self._folder.cleanup()
 
@@ -121,25 +134,36 @@ class LargeStage(EmbeddedStage):
         draft.replace(self.clock_file)
 
     def cpu_seconds(self) -> float:
-        """Return the CPU time that gunicorn's processes have used so far."""
-        stats = ((each / "stat").read_text().rpartition(")")[2].split() for each in self._processes)
-        return sum(int(fields[11]) + int(fields[12]) for fields in stats) / TICKS
+        """Return the CPU time that the processes of all replicas have used so far."""
+        ticks = 0
+        for process in chain.from_iterable(self._processes):
+            fields = (process / "stat").read_text().rpartition(")")[2].split()
+            ticks += int(fields[11]) + int(fields[12])
+        return ticks / TICKS
 
     def peak_megabytes(self) -> float:
-        """Return the sum of the peak resident memory of gunicorn's processes."""
-        statuses = ((each / "status").read_text() for each in self._processes)
-        return sum(int(text.partition("VmHWM:")[2].split()[0]) for text in statuses) * 1024 / 1e6
+        """Return the sum of the peak resident memory of gunicorn's processes, in the largest replica."""
+        return max(sum(map(_peak_megabytes, replica)) for replica in self._processes)
+
+
+def _peak_megabytes(process: Path) -> float:
+    kibibytes = (process / "status").read_text().partition("VmHWM:")[2].split()[0]
+    return int(kibibytes) * 1024 / 1e6
 
 
 class _Timed(HttpTransport):
     def __init__(self, stage: LargeStage, url: str, timeout: float, authorization: str) -> None:
         super().__init__(url, timeout, authorization)
         self._stage, self._is_sync = stage, url.endswith(names.SYNC_NODEPOOL)
+        self._urls = cycle(
+            [url.replace(f":{stage.ports[0]}/", f":{port}/") for port in stage.ports]
+        )
 
     @override
     def post(self, body: bytes) -> Reply:
         stage = self._stage
         stage.write_clock()
+        self._url = next(self._urls)
         if not self._is_sync:
             return super().post(body)
         assert body.count(_CLAIMS) == 1

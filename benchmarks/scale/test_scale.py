@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final
 
 import pytest
+import yaml
 
 from benchmarks.scale.crowd import ENVIRONMENT, Size
 from benchmarks.scale.stage import LargeStage
+from hooks.rotation.model.quantity import parse_quantity
 from simulator.cluster.objects import name_of
 from simulator.verdict.queries import anchors, is_ready
 from tests.scenarios.apps import budget_over
@@ -22,7 +25,9 @@ POOL: Final = "large"
 MOST_GROWTH: Final = 1.15
 LANES: Final = 50
 LONGEST_SYNC: Final = 2.0
-MOST_MEGABYTES: Final = 170
+CHART_VALUES: Final = Path(__file__).parents[2] / "charts/noderotation/values.yaml"
+MEMORY_REQUEST: Final = yaml.safe_load(CHART_VALUES.read_bytes())["resources"]["requests"]["memory"]
+MOST_MEGABYTES: Final = float(parse_quantity(MEMORY_REQUEST)) / 1e6
 DUE: Final = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
 
 pytestmark = pytest.mark.timeout(900)
@@ -58,9 +63,9 @@ def _rotate(stage: LargeStage, claims: Sequence[str]) -> int:
     return at_once
 
 
-def _one_rotation(size: Size, strategy: str) -> int:
+def _one_rotation(size: Size, strategy: str, replicas: int = 1) -> int:
     """Return the bytes that the hook server reads to rotate one node with 20 Pods of 20 Deployments."""
-    with LargeStage(POOL) as stage:
+    with LargeStage(POOL, replicas) as stage:
         apart = apart_from({"app": f"{POOL}-quorum"})
         zonal = spread({"app": f"{POOL}-zonal"}, ZONE)
         _run(
@@ -82,12 +87,14 @@ def _one_rotation(size: Size, strategy: str) -> int:
         sent.clear()
         used = stage.cpu_seconds()
         _rotate(stage, [name_of(stage.api.find("NodeClaim")[0])])
+        inventory = sum(count for call, count in sent.items() if call.endswith("nodeinventories"))
         largest = ", ".join(f"{call} {count / 1e6:.2f}" for call, count in sent.most_common(3))
         print(
-            f"\n{strategy}, {size}: {sent.total() / 1e6:.2f} MB read ({largest}), "
+            f"\n{strategy}, {size}, {replicas} replica(s): {sent.total() / 1e6:.2f} MB read ({largest}), "
+            f"of which {inventory / 1e6:.2f} MB are the inventory, "
             f"{stage.cpu_seconds() - used:.1f} s of CPU, {stage.peak_megabytes():.0f} MB of memory"
         )
-        assert stage.peak_megabytes() < MOST_MEGABYTES
+        assert stage.peak_megabytes() <= MOST_MEGABYTES
         return sent.total()
 
 
@@ -102,6 +109,13 @@ def test_the_reads_of_a_rotation_do_not_grow_with_the_cluster(strategy: str, pen
 def test_a_rotation_fits_into_memory_with_all_pdbs_in_one_namespace() -> None:
     # No selector finds the PDBs of a Pod, so the reads grow here. They are printed, and have no bound.
     _one_rotation(Size(1000, namespaces=1), "Surge")
+
+
+@pytest.mark.parametrize("nodes", [100, 1000])
+def test_a_rotation_fits_into_memory_if_two_replicas_take_turns(nodes: int) -> None:
+    # A replica reads the inventory, which lists every node, after the other replica has written it.
+    # Those reads grow. They are printed, and have no bound.
+    _one_rotation(Size(nodes, namespaces=nodes // 10), "Surge", replicas=2)
 
 
 def test_no_sync_of_fifty_lanes_takes_more_than_two_seconds() -> None:
@@ -120,5 +134,5 @@ def test_no_sync_of_fifty_lanes_takes_more_than_two_seconds() -> None:
             f"{stage.api_server.sent.total() / 1e6:.0f} MB read, {memory:.0f} MB of memory"
         )
     assert at_once == LANES
-    assert memory < MOST_MEGABYTES
+    assert memory <= MOST_MEGABYTES
     assert slowest.wall <= LONGEST_SYNC
