@@ -32,7 +32,7 @@ PACE = Pace(register=timedelta(seconds=52), pod_start=timedelta(seconds=15), spr
 _LONGEST_POLL_DELAY = 10 * MINUTE
 """The longest time without a sync while noderotation may start a rotation or close a node."""
 _AMPLE_WINDOWS = 5
-"""While every node has so many windows ahead, a window in which nothing happens gets only a few syncs."""
+"""While every node has more windows ahead than this, a quiet cluster gets a sync only every two hours."""
 
 
 def play(cluster: Cluster, setup: Setup = Setup.NODEROTATION, *, exact: bool = False) -> Timeline:
@@ -105,8 +105,8 @@ class _Stage(DirectStage):
         ahead = [window for window in self._windows if window.end > now]
         opens = ahead[0].start
         latest = max(now + _LONGEST_POLL_DELAY, opens - self._lead)
-        if self._changed < opens < now and self._has_ample_time(ahead):
-            latest = min(now + 2 * HOUR, ahead[0].end)
+        if now - self._changed > HOUR and self._has_ample_time(ahead):
+            latest = max(latest, now + 2 * HOUR)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
