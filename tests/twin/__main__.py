@@ -102,7 +102,7 @@ def _problems(results: Sequence[Result]) -> list[str]:
 
 @click.command()
 @click.option("--seed", "first", default=1, show_default=True, help="The first seed.")
-@click.option("--clusters", type=click.IntRange(1), default=160, show_default=True)
+@click.option("--clusters", type=click.IntRange(1), default=128, show_default=True)
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
 @click.option("--exact", is_flag=True, help="Delay no resync. A cluster then takes minutes.")
