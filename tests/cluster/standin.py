@@ -207,6 +207,8 @@ class StandIn:
             accept=seen.headers.get("Accept", ""),
         )
         answer = self._api.respond(request)
+        # The requests are in ``seen``. A second log would grow in the test of the client's memory.
+        self._api.calls.clear()
         assert isinstance(answer, Answer), "The stand-in serves no watches."
         headers = {"Content-Type": answer.content_type, **answer.headers}
         return Reply(answer.status, answer.body, headers)
