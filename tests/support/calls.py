@@ -17,6 +17,7 @@ from hooks.cluster.errors import ClusterError
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.verbs import Api
 from hooks.protocol.errors import ShapeError
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.observation import Observation
 from hooks.settings import Settings, read_settings
@@ -90,13 +91,25 @@ def hook_of(fixture: Fixture, live: Any) -> Hook:
     settings, now = settings_from(fixture.settings), datetime.fromisoformat(fixture.now)
     match fixture.hook:
         case "nodepool":
-            return Watched(settings, live.within, lambda: now)
+            return _with_memory(Watched(settings, live.within, lambda: now), fixture)
         case "deployment":
             return DeploymentSync(settings, live.within, lambda: now)
         case "eviction":
             return EvictionReview(settings, live.within, lambda: now)
         case _:
             return lambda body, **_: sync(body, now)
+
+
+def _with_memory(hook: Watched, fixture: Fixture) -> Watched:
+    if not fixture.memory:
+        return hook
+    uid = fixture.request["object"]["metadata"]["uid"]
+    if claim := fixture.memory.get("search stopped at"):
+        position = {f"position/{uid}": NodeCheckResult(resume_at=claim)}
+        hook.examined.remember(position, hook.clock())
+    if time := fixture.memory.get("placeholder existed at"):
+        hook.placeholder_not_missing_at.put((uid, 1), datetime.fromisoformat(time))
+    return hook
 
 
 def call(fixture: Fixture) -> Called:

@@ -50,6 +50,8 @@ class Fixture:
     events: tuple[str, ...] = ()
     """The names of Events that are there already."""
     settings: dict[str, str] = field(default_factory=dict)
+    memory: dict[str, str] = field(default_factory=dict)
+    """What the hook server remembers from an earlier sync of the NodePool."""
     troubles: tuple[Trouble, ...] = ()
     unusual: frozenset[str] = frozenset()
     """The checks of plausibility that the fixture breaks on purpose."""
@@ -107,6 +109,7 @@ def made(hook: str, name: str, told: Json) -> Fixture:
         live=changed_objects(live, told.get("live", {}), shown),
         events=tuple(told.get("events", ())),
         settings=told.get("settings", {}),
+        memory=told.get("memory", {}),
         troubles=tuple(trouble_of(one, live) for one in told.get("troubles", ())),
         unusual=frozenset(told.get("unusual", ())),
         expected=whole(told, _usual(hook)),

@@ -29,7 +29,8 @@ _MIN_RETRY_PAUSE: Final = timedelta(seconds=10)
 
 def last_start(policy: Policy, claim: Claim) -> datetime:
     """Return the last time at which the longest rotation can start and still end before the node expires."""
-    expiry, grace = deadline(claim), claim.termination_grace_period
+    expiry = deadline(claim)
+    grace = claim.termination_grace_period
     return NEVER if expiry is None else add_clamped(expiry, -max_rotation_time(policy, grace))
 
 
@@ -44,7 +45,9 @@ class Timetable:
     """The timetable of one NodePool. It is valid for the UTC date of ``today``."""
 
     def __init__(self, policy: Policy, pool: Pool, today: datetime) -> None:
-        self.policy, self.pool, self._today = policy, pool, today
+        self.policy = policy
+        self.pool = pool
+        self._today = today
         self.schedule = compute_schedule(policy, pool, today)
         self._due: dict[object, tuple[datetime, datetime, datetime]] = {}
 
@@ -55,7 +58,8 @@ class Timetable:
 
     def new_node(self, created: datetime) -> Claim:
         """Return a NodeClaim without a name, as the NodePool would create it at the given time."""
-        life, grace = self.pool.expire_after, self.pool.termination_grace_period
+        life = self.pool.expire_after
+        grace = self.pool.termination_grace_period
         return Claim("", "", created, expire_after=life, termination_grace_period=grace)
 
     def windows_left(self, claim: Claim, now: datetime) -> int:
@@ -85,7 +89,9 @@ class Timetable:
 
     def _due_times(self, claim: Claim) -> tuple[datetime, datetime, datetime]:
         """Return the usual due time, the due time while an exclusion lies ahead, and that exclusion's end."""
-        policy, calendar, last = self.policy, self.calendar, last_start(self.policy, claim)
+        policy = self.policy
+        calendar = self.calendar
+        last = last_start(self.policy, claim)
         if policy.age_threshold is not None:
             usual = add_clamped(claim.created, policy.age_threshold + SECOND)
         else:
@@ -109,11 +115,13 @@ class Timetable:
 
     def _gains_from(self, claim: Claim, last: datetime) -> datetime:
         """Return the time from which the successor gets a later last window, or the node cannot wait."""
-        calendar, life = self.calendar, self.schedule.expire_after
+        calendar = self.calendar
+        life = self.schedule.expire_after
         grown = calendar.window_over(claim.created)
         if life is None:
             return grown
-        (opens, closes), following = calendar.last_window(last), calendar.next_usable(last)
+        (opens, closes) = calendar.last_window(last)
+        following = calendar.next_usable(last)
         # A successor that is created at this time expires just as the following window opens.
         reaches = add_clamped(following, -life)
         # In its last window, a node waits if its successor would otherwise just miss that window.

@@ -24,7 +24,8 @@ _RESERVE_CHECKS: Final = tuple(check for check in CLAIM_CHECKS if check.run is n
 
 def priority_of(situation: Situation, claim: Claim) -> Priority:
     """Return the group of the queue in which a due NodeClaim waits."""
-    policy, now = situation.policy, situation.now
+    policy = situation.policy
+    now = situation.now
     if is_too_late(policy, claim, now):
         return Priority.TOO_LATE
     drifted = claim.drifted and not is_due_without_drift(situation.timetable, claim, now)
@@ -65,7 +66,9 @@ def with_reserves(
     The caller appends to ``blocked`` while it iterates. A skipped node will need a later window, so another
     node has to leave that window.
     """
-    ahead, now, queued = situation.ahead, situation.now, set[str]()
+    ahead = situation.ahead
+    now = situation.now
+    queued = set[str]()
     for claim in queue:
         queued.add(claim.name)
         yield claim

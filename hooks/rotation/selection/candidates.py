@@ -45,8 +45,12 @@ class Queue(NamedTuple):
 
 def rotation_queue(situation: Situation) -> Queue:
     """Return the NodeClaims that are due for rotation, and why the others are skipped."""
-    timetable, now = situation.timetable, situation.now
-    queue, skipped, times, waiting = [], Counter[str](), [], []
+    timetable = situation.timetable
+    now = situation.now
+    queue = []
+    skipped = Counter[str]()
+    times = []
+    waiting = []
     for claim in situation.obs.claims:
         blocker = _blocker(situation, claim)
         if blocker is None:
@@ -73,7 +77,9 @@ def is_pressed_for_time(situation: Situation) -> bool:
 
 def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     """Return the key by which the queue is sorted: by priority, and then the earliest expiry first."""
-    policy, order, failed_at = situation.policy, order_key(claim), claim.failed_at
+    policy = situation.policy
+    order = order_key(claim)
+    failed_at = claim.failed_at
     urgent_by = NEVER if order[0] else situation.ahead.urgency.get(claim.name, order[1])
     if not isinstance(failed_at, datetime) or backoff_end(policy, claim) <= max(
         situation.now, situation.timetable.retry_at(claim)

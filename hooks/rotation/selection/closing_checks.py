@@ -31,7 +31,10 @@ class ClosingChecks:
     """The results of checking the Nodes of one NodePool, from the cache or from the API server."""
 
     def __init__(self, obs: Observation, situation: Situation, reader: Reader, jobs: Jobs) -> None:
-        self._obs, self._situation, self._reader, self._jobs = obs, situation, reader, jobs
+        self._obs = obs
+        self._situation = situation
+        self._reader = reader
+        self._jobs = jobs
         self._read: dict[str, ClosingCheck] = {}
         self._used: dict[str, ClosingCheck] = {}
         self.partial = False
@@ -77,7 +80,8 @@ class ClosingChecks:
 
     def confirm(self, claim: Claim) -> ClosingCheck | None:
         """Return a result that this sync has read, or None if time has run out. Every write needs one."""
-        key, obs = cache_key(claim.node_name), self._obs
+        key = cache_key(claim.node_name)
+        obs = self._obs
         if key not in self._read:
             mode = mode_for(self._situation.policy, claim, obs.now)
             node = Candidate(self._situation, self.reader, self._reservations, claim, mode)

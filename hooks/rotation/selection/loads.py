@@ -49,7 +49,8 @@ class LoadReader:
         return loads
 
     def _read(self, situation: Situation, claim: Claim) -> NodeCheckResult:
-        reader, policy = self._brief_reader, situation.policy
+        reader = self._brief_reader
+        policy = situation.policy
         try:
             held = describe_held_pods(
                 reader, policy.safety, claim, before_cordon=not policy.recreate

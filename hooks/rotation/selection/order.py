@@ -72,7 +72,8 @@ def unhurried_claims(situation: Situation, queue: Iterable[Claim]) -> list[Claim
 
 def _fit_before_due(situation: Situation, rotations: int, claims: Iterable[Claim]) -> bool:
     """Return whether one lane has time for so many rotations before any of the NodeClaims is due."""
-    timetable, now = situation.timetable, situation.now
+    timetable = situation.timetable
+    now = situation.now
     due = min(min(timetable.due_at(c, now), last_start(situation.policy, c)) for c in claims)
     spans = (min(p.end, due) - max(p.start, now) for p in timetable.calendar.between(now, due))
     needed = multiply_duration(rotations, situation.schedule.start_interval)

@@ -77,7 +77,8 @@ class Search(ABC):
     """One search for a NodeClaim to rotate. A subclass supplies the candidates."""
 
     def __init__(self, situation: Situation, reservations: Reservations) -> None:
-        self._situation, self._reservations = situation, reservations
+        self._situation = situation
+        self._reservations = reservations
         self._first_waiting: frozenset[str] | None = None
         self._awaited: tuple[Claim, frozenset[str]] | None = None
 
@@ -90,7 +91,8 @@ class Search(ABC):
 
         No lane is kept idle for a NodeClaim that is named in ``unhurried`` and waits for another lane.
         """
-        pool, found = self._situation.pool, Selection()
+        pool = self._situation.pool
+        found = Selection()
         blocked: list[tuple[Claim, StartBlocker]] = []
         workloads: dict[str, frozenset[str]] = {}
         for claim in with_reserves(self._situation, queue, blocked):
@@ -131,7 +133,8 @@ class Search(ABC):
     def _check(self, candidate: Candidate) -> Examined:
         if blocker := candidate_blocker(candidate, NODE_CHECKS):
             return NodeCheckResult(blocker), blocker
-        workloads, size = candidate.workloads, candidate.size
+        workloads = candidate.workloads
+        size = candidate.size
         wait = self._workload_blocker(candidate)
         hazard = None if wait else candidate_blocker(candidate, HEALTH_CHECKS)
         return NodeCheckResult(None, workloads, size, hazard), wait or hazard
@@ -168,7 +171,9 @@ class Search(ABC):
 
         ``selected`` is the less urgent NodeClaim that is rotated otherwise, or None.
         """
-        situation, policy, ahead = self._situation, self._situation.policy, self._situation.ahead
+        situation = self._situation
+        policy = self._situation.policy
+        ahead = self._situation.ahead
         # The plan for rotateAhead also sees the slow drains of nodes that are not due yet. It alone
         # can force a node before its own last window.
         for claim, why in blocked:

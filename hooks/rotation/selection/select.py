@@ -64,7 +64,8 @@ class _CachingSearch(Search):
         self, situation: Situation, reader: Reader, census: Counter[str], queue: Sequence[Claim]
     ) -> None:
         super().__init__(situation, Reservations(situation, reader))
-        self._reader, self._census = reader, census
+        self._reader = reader
+        self._census = census
         self.results: dict[str, NodeCheckResult] = {}
         """The results for the Nodes that this search has read, by NodeClaim UID."""
         self._position_key = f"position/{situation.pool.uid}"

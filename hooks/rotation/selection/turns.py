@@ -25,7 +25,9 @@ class Turns:
     """The turns of a NodePool's idle NodeClaims, up to the time ``until``."""
 
     def __init__(self, obs: Observation, situation: Situation, until: datetime) -> None:
-        self._obs, self._situation, self._until = obs, situation, until
+        self._obs = obs
+        self._situation = situation
+        self._until = until
         self._claims = {claim.name: claim for claim in obs.claims}
         lanes = working_lanes(obs.pool.lanes, situation.policy.parallelism)
         self._lanes = [FreeLane(self._free_at(lane)) for lane in lanes] or [FreeLane(NEVER)]
@@ -69,8 +71,10 @@ class Turns:
         ):
             return None
         allowed = max(self._paused_until, self._end_of(backoff_is_over(situation, claim)))
-        own, early = self._builder.build(claim), situation.ahead.times.get(claim.name, NEVER)
-        due, drift_due = max(allowed, min(own.due, early)), max(allowed, own.drift_due)
+        own = self._builder.build(claim)
+        early = situation.ahead.times.get(claim.name, NEVER)
+        due = max(allowed, min(own.due, early))
+        drift_due = max(allowed, own.drift_due)
         lane_time = situation.schedule.start_interval
         demand = Demand(claim.name, NEVER, lane_time, due, own.expiry, drift_due)
         return demand if _first_due(demand) <= self._until else None
@@ -81,11 +85,13 @@ class Turns:
 
     def _free_at(self, lane: Lane) -> datetime:
         """Return when the lane can start its next rotation. A lane whose rotation is stuck never can."""
-        situation, now = self._situation, self._obs.now
+        situation = self._situation
+        now = self._obs.now
         if lane.anchor is None:
             in_lane = Situation(replace(self._obs, lane_number=lane.number), situation.policy)
             return self._end_of(cooldown_is_over(in_lane))
-        claim, schedule = self._claims.get(lane.anchor), situation.schedule
+        claim = self._claims.get(lane.anchor)
+        schedule = situation.schedule
         times = (claim and claim.started_at, lane.draining_at)
         began = next((at for at in times if isinstance(at, datetime)), now)
         if now - began > schedule.max_rotation_time:
