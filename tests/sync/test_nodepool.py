@@ -116,7 +116,9 @@ def test_what_must_be_covered_is_there() -> None:
     modules = [line.removeprefix("*/") for line in read["report"]["include"].split()]
     assert len(modules) > 10
     for module in modules:
-        assert find_spec(module.removesuffix(".py").replace("/", ".")) is not None, module
+        assert (
+            find_spec(module.removesuffix(".py").removesuffix("/*").replace("/", ".")) is not None
+        ), module
 
 
 def test_every_step_is_seen() -> None:
