@@ -26,6 +26,10 @@ class LRUCache(Generic[Key, Value]):
         self._entries: OrderedDict[Key, Value] = OrderedDict()
         self._lock = Lock()
 
+    def __contains__(self, key: object) -> bool:
+        with self._lock:
+            return key in self._entries
+
     def get(self, key: Key) -> Value | None:
         """Return the value stored under ``key``, or None if the key was never stored or was dropped."""
         with self._lock:

@@ -18,7 +18,7 @@ from hooks.rotation.policy.backlog import Backlog, DemandBuilder, free_lanes, pa
 from hooks.rotation.policy.capacity import Demand
 from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
 from hooks.rotation.policy.last_chance import Queued
-from hooks.rotation.policy.loads import MAX_KNOWN_LOADS, loads_of
+from hooks.rotation.policy.loads import loads_of, sample_of
 from hooks.rotation.policy.timetable import Timetable
 
 _NEVER_ROTATED: Final = frozenset({Reason.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
@@ -100,12 +100,13 @@ class AheadPredictor:
         lanes = free_lanes(policy, self._state.pool, self._state.claims, now)
         backlog = Backlog(timetable, now, demands, lanes)
         if self._has_loads:
-            contested = [self._nodes[name] for name in backlog.contested]
+            contested = [self._nodes[name].claim for name in backlog.contested]
+            sample = [self._nodes[claim.name] for claim in sample_of(contested)]
             loads = {
                 node.claim.name: Queued(node.claim, bool(node.load.held), node.load.workloads)
-                for node in contested[:MAX_KNOWN_LOADS]
+                for node in sample
             }
-            backlog = backlog.with_loads(loads_of([node.claim for node in contested], loads))
+            backlog = backlog.with_loads(loads_of(contested, loads))
         self.plan = plan_ahead(backlog, self._until)
         self._reusable_until = None
         if self._quick or len(demands) > _LARGE_POOL:

@@ -33,7 +33,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued
-from hooks.rotation.policy.loads import MAX_KNOWN_LOADS
+from hooks.rotation.policy.loads import sample_of
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reconcile import decide
@@ -194,7 +194,7 @@ def _situation_of(obs: Observation, policy: Policy, nodes: Sequence[SimulatedNod
     if not situation.plans_ahead:
         return situation
     # The hook server reads the Pods of only these nodes, and the status must show the same plan.
-    read = {claim.name for claim in situation.contested[:MAX_KNOWN_LOADS]}
+    read = {claim.name for claim in sample_of(situation.contested)}
     loads = {
         node.claim.name: Queued(node.claim, bool(node.load.held), node.load.workloads)
         for node in nodes

@@ -10,7 +10,7 @@ graceful drains, and :mod:`hooks.rotation` decides which rotation Events to emit
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from datetime import datetime
 from typing import Final, Protocol
 
@@ -60,6 +60,11 @@ class EventCache:
         """Return whether the named Event is known to exist, or was rejected by the API server."""
         # The lookup marks the name as recently used, which keeps the name in the cache.
         return isinstance(name, str) and self._done.get(name) is not None
+
+    @property
+    def failed(self) -> Container[str]:
+        """The names of the Events that could not be created at some time, because the API was unavailable."""
+        return self._remaining_skips
 
     def should_create(self, name: str) -> bool:
         """Return whether the caller should try to create the named Event now.

@@ -114,6 +114,7 @@ class NodePoolSync:
             lane_obs,
             examined=self.examined.known(lane_obs.now),
             emitted_events=self.events,
+            failed_events=self.events.failed,
             none_missing_at=self.placeholder_not_missing_at.get(lane_key),
         )
         decision = self.decide_and_apply(obs, api, request_id, shared)

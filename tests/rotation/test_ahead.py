@@ -18,8 +18,11 @@ from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.events import started_event
 from hooks.rotation.selection.candidates import near_deadline_hosts
@@ -351,19 +354,33 @@ def test_a_node_that_waits_for_a_slow_drain_delays_its_other_workloads_too() -> 
     assert week(rules, pool(), *burst(3), *pods)["missed"] == []
 
 
-def test_the_plan_reads_fifty_nodes_and_assumes_that_the_others_share_workloads_alike() -> None:
+def test_the_plan_reads_at_most_fifty_nodes_and_assumes_that_the_others_are_alike() -> None:
     rules = policy(rotateAhead=True, surge={"parallelism": 50})
-    nodes = [node(f"n{number:02}", "310h") for number in range(70)]
+    nodes = [node(f"n{number:02}", "310h") for number in range(75)]
 
     def decided(shared: Container[int]) -> Decision:
-        pods = (pod("web" if n in shared else f"app{n}", f"n{n:02}") for n in range(70))
+        pods = (pod("web" if n in shared else f"app{n}", f"n{n:02}") for n in range(75))
         return sync("2h", rules, pool(), *nodes, *pods)
 
-    assert decided(range(0)).step is Step.IDLE
-    assert sorted(decided(range(0)).examined) == [f"load/n{number:02}" for number in range(50)]
-    # Thirty nodes of one workload fit into the windows one after the other, but 42 do not.
-    in_turn = [number for number in range(70) if number % 5 < 3]
-    assert decided(in_turn).step is Step.START
+    read = [*range(25), *range(25, 75, 2)]
+    assert decided(()).step is Step.IDLE
+    assert sorted(decided(()).examined) == [f"load/n{number:02}" for number in read]
+    # The 22 nodes of the workload that were read would fit into the windows, but all 44 do not.
+    assert decided(range(31, 75)).step is Step.START
+
+
+def test_a_node_that_was_not_read_is_like_the_known_node_just_before_it() -> None:
+    claims = [Claim(f"n{number}", "", NOW) for number in range(100)]
+    known = {
+        "n25": Queued(claims[25], blocked=True, workloads=frozenset({"db", "web"})),
+        "n27": Queued(claims[27], blocked=False, workloads=frozenset({"web"})),
+    }
+    loads = [(e.claim.name, e.blocked, set(e.workloads)) for e in loads_of(claims, known)]
+    assert loads == [
+        ("n25", True, {"db", "web"}),
+        ("n26", True, {"web"}),
+        *((name, False, {"web"}) for name in ("n27", "n28", "n29")),
+    ]
 
 
 @pytest.mark.parametrize("seed", [158, 225, 773, 863])

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reconcile import decide
 from hooks.rotation.selection import select
 from hooks.sync.examined import ExaminedCache
@@ -175,6 +176,21 @@ def test_a_slow_search_reaches_the_end_of_a_long_queue_without_prolonging_any_re
     # The next search begins with the most urgent node again.
     again = sync(82)
     assert blocked[0] in again.examined
+
+
+def test_an_unfinished_search_returns_to_an_urgent_node_whose_wait_has_ended(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(select, "MAX_NODE_READS", 2)
+    nodes = [node(name, f"{30 + number}h") for number, name in enumerate("abcd")]
+    own = (policy(), pool(), *nodes, *(pod("web", name) for name in "abcd"))
+    other = (node("o", "30h", of="other"), pod("web", "o"))
+    started = decide(*observe("2h", policy(), pool("other"), *other)).annotations
+    busy = pool("other", {key: value for key, value in started.items() if value})
+    first = decide(*observe("2h", *own, busy, *other))
+    assert first.reason is Reason.WORKLOAD_BUSY
+    obs, fleet = observe("2h2s", *own)
+    assert decide(replace(obs, examined=first.examined), fleet).claim == "a"
 
 
 def _told(name: str) -> Json:

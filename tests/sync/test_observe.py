@@ -57,6 +57,7 @@ def test_everything_of_the_request_and_the_settings_is_there() -> None:
         last_turn=True,
         examined={},
         emitted_events=(),
+        failed_events=(),
         none_missing_at=None,
     )
     assert (len(observation.claims), len(observation.nodes), len(observation.placeholders)) == (

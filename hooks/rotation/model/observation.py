@@ -57,6 +57,8 @@ class Observation:
     """
     emitted_events: Container[str]
     """The names of Events that already exist, so that their causes need not be read again."""
+    failed_events: Container[str]
+    """The names of Events that an earlier sync has tried to create without success."""
     none_missing_at: datetime | None
     """The last time at which the lane's placeholder Pod either existed or was not requested, or None.
 
@@ -99,5 +101,6 @@ def observe(
         last_turn=True,
         examined={},
         emitted_events=(),
+        failed_events=(),
         none_missing_at=None,
     )

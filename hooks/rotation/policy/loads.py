@@ -1,34 +1,50 @@
-"""Estimates the workloads of the nodes whose Pods the plan for ``rotateAhead`` does not read."""
+"""Chooses the nodes whose Pods the plan for ``rotateAhead`` reads, and estimates the loads of the others.
+
+The cost of the plan must not grow with the NodePool, so a large NodePool is sampled.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from itertools import cycle
+from math import ceil
 from typing import Final
 
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.last_chance import Queued
 
-MAX_KNOWN_LOADS: Final = 50
-"""The number of nodes, most urgent first, whose Pods the plan reads. Its cost must not grow with the pool."""
+_MOST_URGENT: Final = 25
+"""The number of nodes at the front of the queue that are all read."""
+_SAMPLED: Final = 25
+"""The most nodes that are read behind those, at even distances."""
+
+
+def sample_of(claims: Sequence[Claim]) -> list[Claim]:
+    """Return the NodeClaims whose Pods the plan reads. ``claims`` begins with the most urgent one."""
+    return [*claims[:_MOST_URGENT], *claims[_MOST_URGENT :: _distance(claims)]]
 
 
 def loads_of(claims: Sequence[Claim], known: Mapping[str, Queued]) -> list[Queued]:
-    """Return the load of each NodeClaim. ``known`` has the loads that were read, by NodeClaim name.
+    """Return the loads of the NodeClaims. ``known`` has the loads that were read, by NodeClaim name.
 
-    The other nodes are assumed to share workloads as the known nodes do, and to drain in the usual time.
+    A node that was not read is assumed to be like the last known node before it, if that node is near.
     """
-    sample = [known[claim.name] for claim in claims if claim.name in known]
-    if not sample:
-        return []
     # A workload that runs on only one known node is probably not on any other node.
-    counts = Counter(workload for load in sample for workload in load.workloads)
+    counts = Counter(workload for load in known.values() for workload in load.workloads)
     shared = {workload for workload, count in counts.items() if count > 1}
-    estimates = cycle([load.workloads & shared for load in sample])
-    return [
-        known[claim.name]
-        if claim.name in known
-        else Queued(claim, blocked=False, workloads=next(estimates))
-        for claim in claims
-    ]
+    distance = _distance(claims)
+    loads = []
+    for position, claim in enumerate(claims):
+        load = known.get(claim.name)
+        if load is None:
+            continue
+        loads.append(load)
+        for following in claims[position + 1 : position + distance]:
+            if following.name in known:
+                break
+            loads.append(Queued(following, load.blocked, load.workloads & shared))
+    return loads
+
+
+def _distance(claims: Sequence[Claim]) -> int:
+    return max(ceil((len(claims) - _MOST_URGENT) / _SAMPLED), 1)

@@ -84,7 +84,11 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
         if is_due(then.timetable, claim, then.now)
         and claim.created <= then.now
         and not (claim.deleting or claim.name in then.claims_of_other_lanes)
-        and (at_once or then.timetable.due_at(claim, then.now) <= then.now)
+        and (
+            at_once
+            or then.timetable.due_at(claim, then.now) <= then.now
+            or _event_name(claim, then.now + SECOND) in view.obs.failed_events
+        )
     )
     return sorted(left, key=order_key)
 

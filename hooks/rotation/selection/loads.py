@@ -11,7 +11,7 @@ from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.policy.last_chance import Queued
-from hooks.rotation.policy.loads import MAX_KNOWN_LOADS
+from hooks.rotation.policy.loads import sample_of
 from hooks.rotation.state.workloads import workloads_on
 
 
@@ -31,7 +31,7 @@ class LoadReader:
         """Return the situation with the loads on which its plan for ``rotateAhead`` depends."""
         if not situation.plans_ahead:
             return situation
-        return situation.knowing(self.loads(situation, situation.contested[:MAX_KNOWN_LOADS]))
+        return situation.knowing(self.loads(situation, sample_of(situation.contested)))
 
     def loads(self, situation: Situation, claims: Sequence[Claim]) -> dict[str, Queued]:
         """Return the loads by NodeClaim name. The nodes for which this sync has no time are left out."""

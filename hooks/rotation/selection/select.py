@@ -107,7 +107,8 @@ class _CachingSearch(Search):
         examined = self._still_blocked(claim)
         # A long queue can take over a minute to read. If each sync then began with the first Nodes again,
         # no sync would ever reach the last ones.
-        if examined is None and claim.name in self._had_their_turn:
+        is_forgotten = claim.uid not in self._situation.obs.examined
+        if is_forgotten and claim.name in self._had_their_turn:
             return NodeCheckResult(), StartBlocker(Reason.NO_CANDIDATE)
         examined = examined or self._read_if_in_time(claim)
         if examined is None:

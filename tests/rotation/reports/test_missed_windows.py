@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
 from typing import NoReturn
 
 import pytest
@@ -89,3 +90,13 @@ def test_each_node_is_read_and_counted_once(monkeypatch: pytest.MonkeyPatch) -> 
     text = metrics.exposition().decode()
     assert 'noderotation_windows_missed_total{last="true",nodepool="api"} 10.0' in text
     assert 'noderotation_windows_missed_total{last="false",nodepool="api"} 1.0' in text
+
+
+def test_the_event_of_a_drifted_node_is_sent_again_after_a_failure() -> None:
+    obs, fleet = observe("3h1s", policy(rotateDrifted=True), pool(), node("d", "300h"))
+    obs = replace(obs, claims=(replace(obs.claims[0], drifted=True),))
+    first = decide(obs, fleet)
+    later = replace(obs, now=obs.now + timedelta(minutes=10))
+    failed = replace(later, failed_events={event.name for event in first.events})
+    assert notes(decide(later, fleet)) == []
+    assert notes(decide(failed, fleet)) == notes(first) != []

@@ -66,7 +66,9 @@ def _has_more_to_rotate(view: View) -> bool:
     governed = view.governed
     if governed is None:
         return False
-    return any(claim_is_due(governed.situation, claim) is None for claim in view.obs.claims)
+    # The Pods on the nodes can make `rotateAhead` start further rotations.
+    situation = view.loads.inform(governed.situation)
+    return any(claim_is_due(situation, claim) is None for claim in view.obs.claims)
 
 
 def _is_still_in_a_lane(view: View, watched: Move) -> bool:
