@@ -28,6 +28,8 @@ class Change:
     kind: str
     type: str
     object: Object
+    planning: float = 0.0
+    """For a new NodeClaim, the seconds that a real Karpenter spent planning before it created it."""
 
     @property
     def name(self) -> str:

@@ -20,6 +20,7 @@ from tests.e2e.api import Api
 from tests.e2e.credentials import ADMIN, Credentials
 from tests.e2e.drain.certificates import make_certificates
 from tests.e2e.instance_types import write_instance_types
+from tests.e2e.planning import PlanningTimes
 from tests.e2e.processes import Child, answers, free_ports
 from tests.e2e.programs import OLDEST_KARPENTER, karpenter_source, source
 from tests.e2e.stages import write_stages
@@ -71,6 +72,7 @@ class ControlPlane:
         self.ca = self.credentials.ca
         self.certificates = make_certificates(self.logs / "webhooks")
         self.audit_log = self.logs / "audit.log"
+        self.planning = PlanningTimes(self.logs / "karpenter.log")
         self.kubeconfig = self.credentials.kubeconfig(ADMIN)
         token = self.credentials.token(ADMIN)
         self.api = Api(self.url, self.ca, token, programs["kubectl"], self.kubeconfig)

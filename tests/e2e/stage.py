@@ -154,7 +154,8 @@ class RealStage:
     @property
     def changes(self) -> Sequence[Change]:
         """What has happened to this scenario's pools since it began."""
-        return self.history.of(self.name, self._since)
+        changes = self.history.of(self.name, self._since)
+        return tuple(map(self.plane.planning.added_to, changes))
 
     def catch_up(self, pool: str) -> None:
         """Wait for the watches of the NodePool and its NodeClaims, Nodes and placeholders."""

@@ -113,6 +113,16 @@ def test_few_rotations_bring_a_node_too_many(say: Say, request: pytest.FixtureRe
 
 
 @pytest.mark.once
+def test_karpenter_logs_how_long_it_plans() -> None:
+    """If a new Karpenter worded its log differently, the tests above would fail only on a busy machine."""
+    changes = [one for told in PLAYED.values() for one in told]
+    created = [one for one in changes if one.kind == "NodeClaim" and one.type == "ADDED"]
+    if not created:
+        pytest.skip("no scenario with a new NodeClaim has passed")
+    assert any(one.planning > 0 for one in created)
+
+
+@pytest.mark.once
 def test_the_rights_suffice(plane: ControlPlane, installation: Installation) -> None:
     """In all scenarios together nothing was refused, and nothing asked that isn't granted."""
     rights = granted(installation.manifests(), SERVICE_ACCOUNT)

@@ -96,7 +96,9 @@ def _brought_too_much(changes: Sequence[Change], rotation: Rotation, pool: str) 
             and one.type == "ADDED"
             and label(one.object, POOL_LABEL) == pool
         ):
-            in_time = left is None or one.at <= left.at + _batch(changes, rotation)
+            # Karpenter counted the placeholder if that existed when the planning began.
+            planned_from = one.at - one.planning
+            in_time = left is None or planned_from <= left.at + _batch(changes, rotation)
             return one.name if in_time and not _is_over(one, rotation, left) else None
     return None
 

@@ -68,6 +68,16 @@ def test_long_after_the_placeholder_it_has_another_reason() -> None:
     assert superfluous(later(lost, BATCH), POOL) == {}
 
 
+def test_the_moment_at_which_karpenter_began_to_plan_decides() -> None:
+    lost = later(history_of(*also(one_more, before=drained)), BATCH + 3)
+
+    def planned_for(seconds: float) -> list[Change]:
+        return [replace(one, planning=seconds) if one.name == "more" else one for one in lost]
+
+    assert superfluous(planned_for(3.2), POOL) == {0: "more"}
+    assert superfluous(planned_for(3.0), POOL) == {}
+
+
 def test_on_a_slow_machine_a_batch_lasts_longer() -> None:
     lost = history_of(*also(one_more, before=drained))
     slow = [replace(one, at=one.at * SLOW) for one in lost]
