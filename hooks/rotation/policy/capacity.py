@@ -4,9 +4,6 @@
 schedules backwards from the deadlines, and says how long each node can wait.
 """
 
-# The loops run several times for each node in each sync, and `min` and `max` would double their time.
-# ruff: noqa: PLR1730
-
 from __future__ import annotations
 
 from bisect import insort
@@ -87,8 +84,7 @@ def earliest_starts(
     closes = ALWAYS
     while queue or arrivals:
         ready = lanes[0] if queue or arrivals[0][0] < lanes[0] else arrivals[0][0]
-        if at < ready:
-            at = ready
+        at = max(at, ready)
         while at >= closes:
             if (period := next(periods, None)) is None:
                 return starts
@@ -128,14 +124,12 @@ class _WorkloadTurns:
         self._asked.add(node.name)
         turn = at
         for name in node.workloads:
-            if name in taken and turn < taken[name]:
-                turn = taken[name]
+            turn = max(turn, taken.get(name, turn))
         turn = self._time.first_open(turn)
         # A node whose turn comes too late still keeps others from overtaking it.
         end = add_clamped(turn, node.lane_time) if turn <= node.latest else min(turn, node.expiry)
         for name in node.workloads:
-            if self._promised.get(name, end) <= end:
-                self._promised[name] = end
+            self._promised[name] = max(end, self._promised.get(name, end))
             if turn == at:
                 self._reserved[name] = end
         return turn
@@ -157,11 +151,8 @@ def latest_starts(
     for each in reversed(demands):
         taken = lanes[-1]
         for name in each.workloads:
-            if name in workloads and workloads[name] < taken:
-                taken = workloads[name]
-        latest = add_clamped(taken, -each.lane_time)
-        if each.latest < latest:
-            latest = each.latest
+            taken = min(taken, workloads.get(name, NEVER))
+        latest = min(each.latest, add_clamped(taken, -each.lane_time))
         if (start := time.last_open(latest, reserve)) is not None:
             lanes.pop()
             insort(lanes, start)

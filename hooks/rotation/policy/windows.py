@@ -84,7 +84,7 @@ class OpenTime:
         if not index:
             return None
         last = self.periods[index - 1].end - (reserve or SECOND)
-        return at if at < last else last  # noqa: FURB136 - `min` is slower
+        return min(at, last)
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,7 +36,7 @@ class ClosingChecks:
         self._reader = reader
         self._jobs = jobs
         self._read: dict[str, ClosingCheck] = {}
-        self._used: dict[str, ClosingCheck] = {}
+        self._used_any = False
         self.partial = False
         """Whether a Node could not be checked, because this sync had no reads or no time left."""
 
@@ -54,7 +54,7 @@ class ClosingChecks:
         """How soon a Node is read again. Changes of Pods cause no sync."""
         if self.partial:
             return SHORT_RESYNC_DELAY
-        return self._lifetime if self._used else timedelta.max
+        return self._lifetime if self._used_any else timedelta.max
 
     @property
     def _lifetime(self) -> timedelta:
@@ -67,7 +67,7 @@ class ClosingChecks:
         cached = self._obs.examined.get(key)
         found = self._read.get(key) or (None if cached is None else cached.closing)
         if found is not None:
-            self._used[key] = found
+            self._used_any = True
         return found
 
     def get(self, claim: Claim) -> ClosingCheck | None:
