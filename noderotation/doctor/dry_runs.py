@@ -237,10 +237,7 @@ class _Trial:
             sample.node,
             pods_with_volumes(client.reader(settings.namespace), sample.node.name),
             PlaceholderContext(daemon_sets=self.shared.daemon_sets()),
-            namespace=settings.namespace,
-            image=settings.placeholder_image,
-            labels=settings.placeholder_labels,
-            annotations=settings.placeholder_annotations,
+            rotation_settings(settings),
         )
         if isinstance(built, str):
             raise CannotCheck(

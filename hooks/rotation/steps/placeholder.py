@@ -207,10 +207,7 @@ def _new_placeholder(
         node,
         pods,
         _placeholder_context(rotation, claim),
-        namespace=obs.settings.namespace,
-        image=obs.settings.image,
-        labels=obs.settings.placeholder_labels,
-        annotations=obs.settings.placeholder_annotations,
+        obs.settings,
     )
     if isinstance(built, str):
         return DesiredPlaceholder(None, Reason.NO_SUCCESSOR_POSSIBLE, detail=built)

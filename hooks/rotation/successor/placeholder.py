@@ -8,17 +8,17 @@ This module produces the name and the manifest of the placeholder Pod.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from hashlib import sha256
 from math import floor
-from types import MappingProxyType
 from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Pod, PodTerm, Toleration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.quantity import Resources, format_quantity
@@ -62,7 +62,6 @@ _LOWEST_LIMITS: Final = {
     "ephemeral-storage": Fraction(64 * 2**20),
 }
 """Limits that leave the container runtime enough to start the container, however little it requests."""
-_NONE: Final[Mapping[str, str]] = MappingProxyType({})
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,23 +128,18 @@ def _hash(text: str) -> str:
     return sha256(text.encode()).hexdigest()[:_HASH_DIGITS]
 
 
-def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the Pod
+def build_placeholder(
     pool: Pool,
     policy: Policy,
     claim: Claim,
     node: Node,
     pods: tuple[Pod, ...],
     context: PlaceholderContext,
-    *,
-    namespace: str,
-    image: str,
-    labels: Mapping[str, str] = _NONE,
-    annotations: Mapping[str, str] = _NONE,
+    settings: RotationSettings,
 ) -> Placeholder | str:
     """Build the placeholder Pod that reserves capacity for the Pods of the node being rotated.
 
-    ``labels`` and ``annotations`` are the user's additions to the Pod. If no new node of the NodePool could
-    run the old node's Pods, return a message that says why.
+    If no new node of the NodePool could run the old node's Pods, return a message that says why.
     """
     # `claim` and `node` must have been read from the API server, and `pods` are all Pods on that Node.
     moving_pods = reschedulable_pods(pods)
@@ -178,7 +172,7 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
     clamped = sizing.clamped
-    tentative = _NONE
+    tentative: dict[str, str] = {}
     if _needs_larger_node(sizing, context) and (
         larger := larger_requests(
             pool, claim, node, replace(sizing, requests=requests), node_rules.required
@@ -218,15 +212,15 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
         "kind": "Pod",
         "metadata": {
             "name": placeholder_name_for(claim.name),
-            "namespace": namespace,
+            "namespace": settings.namespace,
             "labels": {
-                **labels,
+                **settings.placeholder_labels,
                 **names.PLACEHOLDER_LABELS,
                 **tentative,
                 names.SURGE_FOR: label_value(claim.name),
             },
             "annotations": {
-                **annotations,
+                **settings.placeholder_annotations,
                 names.DO_NOT_DISRUPT: names.TRUE,
                 names.SURGE_FOR: claim.name,
             },
@@ -235,7 +229,7 @@ def build_placeholder(  # noqa: PLR0913 - the last four are the settings of the 
             pool,
             affinity,
             placeholder_tolerations(pool, node, moving_pods),
-            pause_container(image, requests),
+            pause_container(settings.image, requests),
         ),
     }
     return Placeholder(

@@ -16,6 +16,7 @@ from hooks import names
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node, Taint
+from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Container, Pod, Toleration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.quantity import Resources, parse_quantity
@@ -96,8 +97,7 @@ def make(
         node,
         pods,
         PlaceholderContext(near_deadline_hosts),
-        namespace="node-rotation-system",
-        image="registry.example/pause:3.10",
+        RotationSettings(namespace="node-rotation-system", image="registry.example/pause:3.10"),
     )
     assert isinstance(built, Placeholder), built
     return built

@@ -14,6 +14,7 @@ from hooks.protocol.core import parse_pod_leniently
 from hooks.protocol.storage import parse_volume
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.observation import RotationSettings
 from hooks.rotation.model.pods import Pod, Volume
 from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.model.selectors import Requirement, Selector, matches
@@ -223,8 +224,7 @@ def built(pods: int, *avoided: AvoidReason, failures: int = 0, pool: Pool = POOL
         NODE,
         tuple(workload(f"web-{n}", {"cpu": "10m"}) for n in range(pods)),
         PlaceholderContext(avoided=frozenset(avoided)),
-        namespace="system",
-        image="pause",
+        RotationSettings(namespace="system", image="pause"),
     )
     assert isinstance(made, Placeholder)
     return made
