@@ -15,7 +15,7 @@ import structlog
 
 from simulator.cluster.objects import name_of
 from tests.twin.clusters import Setup
-from tests.twin.drawing import draw_cluster
+from tests.twin.drawing import draw_cluster, is_large
 from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
 from tests.twin.measures import ROTATED, missed_targets, outages
 from tests.twin.playing import play
@@ -77,8 +77,10 @@ def _run(
     _RESULTS.mkdir(parents=True, exist_ok=True)
     path = _RESULTS / f"seeds-{seeds[0]}-{seeds[-1]}.jsonl"
     results: list[Result] = []
+    # A large cluster that starts last would keep the other workers waiting for minutes.
+    in_order = seeds if rotations else sorted(seeds, key=is_large, reverse=True)
     with get_context("fork").Pool(jobs, maxtasksperchild=10) as workers, path.open("w") as file:
-        for result in workers.imap(judge, seeds):
+        for result in workers.imap(judge, in_order):
             click.echo(f"seed {result.seed}: {'; '.join(result.breaches) or 'passed'}")
             file.write(result.to_line())
             file.flush()
@@ -86,7 +88,7 @@ def _run(
             if 0 < rotations <= sums(results, Setup.NODEROTATION)[ROTATED]:
                 break
     click.echo(f"\nTo print the tables again, run: make twin ARGS=--read={path}")
-    return results
+    return sorted(results, key=lambda result: result.seed)
 
 
 def _problems(results: Sequence[Result]) -> list[str]:

@@ -19,6 +19,10 @@ KNOWN_BREACHES: Mapping[int, KnownFailure] = {
         "Faulty nodes stay open after a halt, so one takes a Pod of a workload that is being moved.",
         "spread: a bad revision cost 2 nodes: ",
     ),
+    127: KnownFailure(
+        "A faulty new node is interrupted before it counts as faulty, so a second rotation follows.",
+        "spread: a bad revision cost 2 nodes: ",
+    ),
 }
 """The only breach that each of these seeds may have."""
 

@@ -101,14 +101,20 @@ class Disruption(Reconciler):
 
     def _decide(self, now: datetime) -> bool:
         """Start the first command that is found; tell whether there was one."""
-        for command in (self._empty(now), self._drifted_static(now), self._drifted(now)):
+        graceful = self._found(now, forceful=False)
+        drifted = self._in_drift_order(now)
+        for command in (
+            self._empty(graceful, now),
+            self._drifted_static([one for one in drifted if one.is_of_static_pool], now),
+            self._drifted([one for one in drifted if not one.is_of_static_pool], now),
+        ):
             if command is None:
                 continue
             if command.reason == names.EMPTY:
                 self._consider(command, now)
                 return True
             return self._commands.start(command, now)
-        found = [one for one in self._found(now, forceful=False) if _is_consolidatable(one)]
+        found = [one for one in graceful if _is_consolidatable(one)]
         left = self._left(names.UNDERUTILIZED, now)
         command = self._consolidation.several(found, left, now) or self._consolidation.single(
             found, left, now
@@ -148,18 +154,18 @@ class Disruption(Reconciler):
         started = is_valid and self._commands.start(replace(command, candidates=chosen), now)
         self._go_on_at(now if started else next_tick(now, PERIOD, self._origin))
 
-    def _empty(self, now: datetime) -> Command | None:
+    def _empty(self, found: Sequence[Candidate], now: datetime) -> Command | None:
         left = self._left(names.EMPTY, now)
         chosen: list[Candidate] = []
-        for one in self._found(now, forceful=False):
+        for one in found:
             if _is_right(one, names.EMPTY) and left[one.pool_name] > 0:
                 left[one.pool_name] -= 1
                 chosen.append(one)
         return Command(names.EMPTY, chosen) if chosen else None
 
-    def _drifted(self, now: datetime) -> Command | None:
+    def _drifted(self, drifted: Sequence[Candidate], now: datetime) -> Command | None:
         left = self._left(names.DRIFTED, now)
-        for one in self._in_drift_order(now, static=False):
+        for one in drifted:
             if left[one.pool_name] <= 0:
                 continue
             prospect = self._consolidation.prospect([one], now, consolidating=False)
@@ -168,9 +174,9 @@ class Disruption(Reconciler):
                 return Command(names.DRIFTED, [one], plan.claims, tuple(plan.placed))
         return None
 
-    def _drifted_static(self, now: datetime) -> Command | None:
+    def _drifted_static(self, drifted: Sequence[Candidate], now: datetime) -> Command | None:
         left = self._left(names.DRIFTED, now)
-        for one in self._in_drift_order(now, static=True):
+        for one in drifted:
             claims = [
                 claim
                 for claim in self.context.view().claims
@@ -190,16 +196,13 @@ class Disruption(Reconciler):
                 return Command(names.DRIFTED, [one], [plan])
         return None
 
-    def _in_drift_order(self, now: datetime, *, static: bool) -> list[Candidate]:
+    def _in_drift_order(self, now: datetime) -> list[Candidate]:
         """Return the Drifted candidates, the empty ones first, and then by the time of their drift.
 
         The real order is random among equal times, and in a static NodePool.
         """
-        drifted = (
-            one
-            for one in self._found(now, forceful=True)
-            if is_true(one.claim, names.DRIFTED) and one.is_of_static_pool == static
-        )
+        found = self._found(now, forceful=True)
+        drifted = (one for one in found if is_true(one.claim, names.DRIFTED))
         return sorted(
             drifted, key=lambda one: (bool(one.moving), changed_at(one.claim, names.DRIFTED))
         )
