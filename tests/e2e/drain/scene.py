@@ -182,18 +182,42 @@ class Scene:
         change = {"metadata": {"annotations": pace(again=QUICK)}}
         self.api.patch("Pod", new["metadata"]["name"], change, self.namespace)
 
+    def start_pods_until(self, what: str, holds: Callable[[Told], bool]) -> None:
+        """Make KWOK start each Pod of a singleton with ``again=NEVER``, until the condition is true."""
+        started: set[str] = set()
+
+        def start_new_pods(told: Told) -> bool:
+            for pod in self.pods():
+                is_new = annotation(pod, names.POD_TEMPLATE_RESTARTED_AT) and not is_leaving(pod)
+                if is_new and uid(pod) not in started:
+                    started.add(uid(pod))
+                    change = {"metadata": {"annotations": pace(again=QUICK)}}
+                    self.api.patch("Pod", pod["metadata"]["name"], change, self.namespace)
+            return holds(told)
+
+        self.wait_for(what, start_new_pods)
+
     def told(self, app: str = "") -> Told:
-        """What the history has told of a Deployment so far."""
+        """Return the history of a Deployment, up to the Deployment's current state.
+
+        On a busy machine, the watches can be many seconds behind the API server.
+        """
+        selected = f"metadata.name={app or self.name},metadata.namespace={self.namespace}"
+        self.history.catch_up("Deployment", fields=selected)
+        return self._told_so_far(app)
+
+    def _told_so_far(self, app: str) -> Told:
         return Told.of(self.history.changes, self.namespace, app or self.name)
 
     def wait_for(self, what: str, holds: Callable[[Told], bool], app: str = "") -> Told:
         """Wait until it holds of what the history tells."""
 
         def is_so() -> bool:
-            return holds(self.told(app))
+            return holds(self._told_so_far(app))
 
-        wait_until(f"{app or self.name}: {what}", is_so, LONGEST, every=0.5)
-        return self.told(app)
+        if not holds(self.told(app)):
+            wait_until(f"{app or self.name}: {what}", is_so, LONGEST, every=0.5)
+        return self._told_so_far(app)
 
     def restarted(self, app: str = "") -> Told:
         """Wait until a rollout has begun."""

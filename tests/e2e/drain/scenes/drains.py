@@ -98,7 +98,7 @@ def a_second_drain_hits_the_successor(scene: Scene) -> None:
     """While both are ready the successor is held until the old one is gone; then it gets its own."""
     scene.nodes(3)
     # Ready long before it counts as available, which is when the old one is taken away.
-    pod = scene.singleton(minReadySeconds=10)
+    pod = scene.singleton(minReadySeconds=300)
     assert scene.evict(pod).status == DENIED
     told = scene.wait_for("both are ready", _has_two_ready)
     (successor,) = (one for one in scene.pods() if uid(one) != uid(pod))
@@ -106,6 +106,7 @@ def a_second_drain_hits_the_successor(scene: Scene) -> None:
     assert scene.told().readiness()[-1].pods == told.readiness()[-1].pods, "both are still there"
     assert answers == [DENIED] * 3
     assert "minReadySeconds" in scene.evict(pod).message
+    scene.change({"spec": {"minReadySeconds": 0}})
     one_graceful_rollout(scene.cleared(), uid(pod))
 
     scene.await_status(terminatingReplicas=0)

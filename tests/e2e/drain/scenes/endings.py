@@ -84,21 +84,22 @@ def gitops_reverts_the_restart(scene: Scene) -> None:
 def an_autoscaler_scales_up_and_back(scene: Scene) -> None:
     """With two replicas a budget's work is a budget's; with one again the Pod is protected again."""
     scene.nodes(2)
-    pod = scene.singleton(again="5s")
+    pod = scene.singleton(again=NEVER)
     assert scene.evict(pod).status == DENIED
     scene.restarted()
     scene.change({"spec": {"replicas": 2}})
     assert scene.evict(pod).status == ADMITTED
+    scene.start_pods_until("both replicas are new", lambda one: _is_whole(one.deployment, 2))
     told = scene.cleared()
     assert len(told.restarts()) == 1
     assert names.DRAIN_TIMEOUT not in told.reports()
 
-    scene.wait_for("both replicas are new", lambda one: _is_whole(one.deployment, 2))
     scene.change({"spec": {"replicas": 1}})
     # As long as its status tells of two, one of them may go.
     scene.wait_for("one is left", lambda one: _is_whole(one.deployment, 1))
     left = scene.only_pod()
     assert scene.evict(left).status == DENIED
+    scene.start_pods_until("tracking has ended", lambda one: one.tracked().count(None) == 2)
     told = scene.cleared(times=2)
     assert told.last_pods() == [uid(pod), uid(left)]
     assert len(told.restarts()) == 2
