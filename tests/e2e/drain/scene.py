@@ -179,8 +179,11 @@ class Scene:
     def start_successor(self, old: Object) -> None:
         """Make KWOK start the successor of a singleton that was created with ``again=NEVER``."""
         (new,) = (one for one in self.pods() if uid(one) != uid(old))
+        self._start(new)
+
+    def _start(self, pod: Object) -> None:
         change = {"metadata": {"annotations": pace(again=QUICK)}}
-        self.api.patch("Pod", new["metadata"]["name"], change, self.namespace)
+        self.api.patch("Pod", pod["metadata"]["name"], change, self.namespace)
 
     def start_pods_until(self, what: str, holds: Callable[[Told], bool]) -> None:
         """Make KWOK start each Pod of a singleton with ``again=NEVER``, until the condition is true."""
@@ -191,8 +194,7 @@ class Scene:
                 is_new = annotation(pod, names.POD_TEMPLATE_RESTARTED_AT) and not is_leaving(pod)
                 if is_new and uid(pod) not in started:
                     started.add(uid(pod))
-                    change = {"metadata": {"annotations": pace(again=QUICK)}}
-                    self.api.patch("Pod", pod["metadata"]["name"], change, self.namespace)
+                    self._start(pod)
             return holds(told)
 
         self.wait_for(what, start_new_pods)
