@@ -39,9 +39,10 @@ class ControlPlane:
     unless ``keep_logs()`` was called, which a failing test does.
     """
 
-    prioritized: ClassVar[tuple[str, ...]] = ("etcd", "kube-apiserver")
+    prioritized: ClassVar[tuple[str, ...]] = ("etcd", "kube-apiserver", "eviction")
     """Every other program waits for these. On a busy machine a call would otherwise take up to half a
-    second, and a sync of sixteen calls would exceed the bounds of the scenarios."""
+    second, and a sync of sixteen calls would exceed the bounds of the scenarios. The eviction server
+    would miss its deadline, and allow the eviction."""
 
     def __init__(
         self,

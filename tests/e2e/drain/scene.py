@@ -31,6 +31,8 @@ DENIED = 429
 TOUCHED = "noderotation-e2e/touched"
 QUICK = "2s"
 """A Go duration: until a successor is ready, where nothing depends on it."""
+LONG = "30s"
+"""A Go duration: a Pod that is deleted is there long enough to be evicted."""
 NEVER = "1h"
 
 
@@ -87,10 +89,7 @@ class Scene:
         return pod
 
     def await_status(self, app: str = "", **counts: int) -> None:
-        """Wait until a Deployment's status describes its current generation and has these counts.
-
-        The webhook allows an eviction if both of its patches conflict with a write of the status.
-        """
+        """Wait until a Deployment's status describes its current generation and has these counts."""
 
         def is_current() -> bool:
             found = self.api.get("Deployment", app or self.name, self.namespace)

@@ -115,6 +115,8 @@ class GracefulDrain:
         }
         arguments = (*command(), "--only", "eviction")
         child = Child(name, arguments, self._plane.logs, environment)
+        if "eviction" in self._plane.prioritized:
+            child.prioritize()
         try:
             child.await_healthy(answers(f"http://127.0.0.1:{self.plain_port}/readyz"))
         except BaseException:

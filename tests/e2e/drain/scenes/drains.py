@@ -7,7 +7,7 @@ from threading import Barrier
 
 from hooks import names
 from tests.e2e.audit import Call, asked
-from tests.e2e.drain.scene import ADMITTED, DENIED, NEVER, Scene, node_of, uid
+from tests.e2e.drain.scene import ADMITTED, DENIED, LONG, NEVER, Scene, node_of, uid
 from tests.e2e.drain.told import Told
 
 SUCCESS = [names.DRAIN_TRIGGERED, names.DRAIN_COMPLETED]
@@ -39,7 +39,7 @@ def kubectl_drains_a_node(scene: Scene) -> None:
 def an_evictor_asks_again_and_again(scene: Scene) -> None:
     """It is told who denies, for which Deployment, and is let through when the successor is there."""
     scene.nodes(2)
-    pod = scene.singleton(again="4s", dies="4s", minReadySeconds=6)
+    pod = scene.singleton(again="4s", dies=LONG, minReadySeconds=6)
     given = scene.insist(pod)
     statuses = [one.status for one in given]
     denials = [one.message for one in given if one.status == DENIED]
@@ -79,7 +79,7 @@ def _patches(scene: Scene) -> list[Call]:
 def many_evictors_at_once(scene: Scene) -> None:
     """They start one rollout, and so do two drains at the same time after them."""
     scene.nodes(2)
-    pod = scene.singleton(again="6s")
+    pod = scene.singleton(again=NEVER)
     # Otherwise the successor could start on the node that is drained below.
     scene.api.patch("Node", node_of(pod), {"spec": {"unschedulable": True}})
     together = Barrier(EVICTORS)
@@ -90,7 +90,9 @@ def many_evictors_at_once(scene: Scene) -> None:
 
     with ThreadPoolExecutor(EVICTORS) as evictors:
         assert list(evictors.map(evict, range(EVICTORS))) == [DENIED] * EVICTORS
-        list(evictors.map(scene.drain, [node_of(pod)] * 2))
+        drains = evictors.map(scene.drain, [node_of(pod)] * 2)
+        scene.start_pods_until("tracking has ended", lambda told: None in told.tracked())
+        list(drains)
     one_graceful_rollout(scene.cleared(), uid(pod))
 
 

@@ -7,13 +7,11 @@ from typing import Any
 
 from hooks import names
 from simulator.verdict.queries import is_ready
-from tests.e2e.drain.scene import ADMITTED, LONGEST, NEVER, Scene, node_of
+from tests.e2e.drain.scene import ADMITTED, LONG, LONGEST, NEVER, Scene, node_of
 from tests.e2e.drain.shapes import SCENE, pace, rolling, template, workload
 from tests.e2e.drain.told import Told
 from tests.support.waiting import wait_until
 
-LONG = "15s"
-"""A Go duration: a Pod that is deleted is there long enough to be evicted."""
 SETTLING = 2.0
 """Seconds that are watched after the end, for whatever shouldn't happen any more."""
 
