@@ -78,6 +78,8 @@ def write(changes: Iterable[Change], path: Path) -> None:
     with path.open("w", encoding="utf-8") as file:
         for one in changes:
             line = {"at": one.at, "kind": one.kind, "type": one.type, "object": one.object}
+            if one.planning:
+                line["planning"] = one.planning
             file.write(json.dumps(line) + "\n")
 
 
@@ -91,6 +93,7 @@ def read(path: Path) -> tuple[Change, ...]:
             one["kind"],
             one["type"],
             one["object"],
+            one.get("planning", 0.0),
         )
         for one in lines
         if "object" in one

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from simulator.verdict.case import DO_NOT_DISRUPT, OperatorMark
@@ -41,6 +42,13 @@ def test_a_history_without_marks_has_none(tmp_path: Path) -> None:
     file = tmp_path / "history.jsonl"
     write(history(), file)
     assert read_record(file) == (tuple(history()), ())
+
+
+def test_karpenters_planning_time_is_saved(tmp_path: Path) -> None:
+    file, changes = tmp_path / "history.jsonl", history()
+    changes[0] = replace(changes[0], planning=2.5)
+    write(changes, file)
+    assert read(file) == tuple(changes)
 
 
 def test_the_verdict_needs_the_marks(tmp_path: Path) -> None:
