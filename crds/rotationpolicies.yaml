@@ -310,7 +310,8 @@ spec:
                       description: >-
                         Specifies when the old node is cordoned. AtOnce cordons the node when the rotation
                         starts. WhenReady waits until the replacement node is ready, which suits workloads
-                        that fail over as soon as their node is cordoned. The default is AtOnce.
+                        that fail over as soon as their node is cordoned. By default, a node with a
+                        database's primary is cordoned as with WhenReady, and any other node at once.
                       type: string
                       enum: [AtOnce, WhenReady]
                     readyTimeout:

@@ -170,6 +170,8 @@ If that attempt times out, it does not count as a failure.
 """
 LARGER_NODE: Final = PREFIX + "larger-node"
 """Whether Karpenter has launched the larger node that this attempt asks for."""
+FAILOVERS: Final = PREFIX + "failovers"
+"""The PDBs, as ``namespace/name``, whose primaries were on the node when this attempt cordoned it."""
 WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 """The ``started-at`` time of an attempt whose successor was up, but whose delete had to wait too long.
 

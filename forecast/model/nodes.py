@@ -17,13 +17,12 @@ from forecast.model.hazards import expected_hazards, expected_waits, with_job_en
 from forecast.model.job_ends import expected_end
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from hooks import names
-from hooks.rotation.checks.budgets import read_budgets
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
     describe_held_pods,
     describe_unevictable_pods,
     join_first,
-    pdbs_after_cordon,
+    pdbs_after_failover,
 )
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.checks.start import NODE_CHECKS
@@ -90,7 +89,7 @@ def existing_nodes_of(
         disturbed = not moving.isdisjoint(candidate.workloads)
         load = NodeLoad(
             candidate.workloads,
-            describe_held_pods(fleet, policy.safety, claim, before_cordon=surging),
+            describe_held_pods(fleet, policy.safety, claim),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
             hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
@@ -104,7 +103,7 @@ def existing_nodes_of(
             if pod.runs_to_completion
         }
         if jobs:
-            budgets = (pdbs_after_cordon if surging else read_budgets)(fleet, policy.safety, pods)
+            budgets = pdbs_after_failover(fleet, policy.safety, pods)
             load = _with_jobs(load, jobs, budgets, claim, policy)
         load = _with_blocked_workloads(load, fleet, claim)
         if awaited := tuple(expected_waits(fleet, policy, claim, obs.now, job_time)):
@@ -138,7 +137,10 @@ def is_disrupted(fleet: Fleet, claim: Claim) -> bool:
 def _lasting_blocker(candidate: Candidate) -> StartBlocker | None:
     """Return the first problem of the Node or its Pods that the simulation cannot find by itself."""
     blockers = (check.run(candidate) for check in NODE_CHECKS)
-    return next((each for each in blockers if each and each.skip in _LASTING), None)
+    for blocker in filter(None, blockers):
+        if blocker.skip in _LASTING or blocker.reason is Reason.DISRUPTION_NOT_ALLOWED:
+            return blocker
+    return None
 
 
 def _with_blocked_workloads(load: NodeLoad, fleet: Fleet, claim: Claim) -> NodeLoad:
@@ -226,6 +228,9 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
     if old.has_unmovable_pods:
         load = replace(load, held={}, hazards=())
     skip_cause = _template_opt_out_cause(pool) or _endless_drain_cause(claim, load)
+    # A primary keeps any node from being deleted without a successor.
+    if old.skip_cause is not None and old.skip_cause.code == Reason.DISRUPTION_NOT_ALLOWED:
+        skip_cause = skip_cause or old.skip_cause
     return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
 
 

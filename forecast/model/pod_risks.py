@@ -138,7 +138,8 @@ EXPLANATIONS: Final = MappingProxyType(
             ),
             (
                 "Check that the database's operator moves the primary role when the node is cordoned,"
-                " and that the clients reconnect."
+                " and that the clients reconnect. If a PDB protects the primary, the rotation is rolled"
+                " back unless the role moves."
             ),
         ),
         SINGLE_REPLICA: (SINGLE_REPLICA_MEANING, SINGLE_REPLICA_ADVICE),

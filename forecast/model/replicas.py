@@ -98,7 +98,7 @@ def _with_budgets(
         if len(budgets) != 1 or claim is None:
             yield Replica(pod, claim, budgets)
             continue
-        has_role = budgets[0].never_allows and is_role_pdb(fleet, budgets[0], pod)
+        has_role = is_role_pdb(fleet, budgets[0], pod)
         is_managed = claim.pool in safety and is_operator_managed(safety[claim.pool], budgets[0])
         is_recovering = bool(moving and moving & workloads_of((pod,), budgets))
         yield Replica(

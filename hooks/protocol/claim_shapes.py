@@ -46,6 +46,7 @@ class ClaimAnnotations(TypedDict, total=False):
     frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
     larger_node: Annotated[str, Field(alias=names.LARGER_NODE)]
     waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
+    failovers: Annotated[str, Field(alias=names.FAILOVERS)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
     due: Annotated[str, Field(alias=names.DUE)]

@@ -169,6 +169,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
         larger_node=annotations.get("larger_node") or None,
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
+        failovers=annotations.get("failovers") or "",
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),

@@ -45,6 +45,7 @@ from hooks.rotation.model.codes import Finding, ObjectCode
 from hooks.rotation.model.durations import parse_duration, parse_timestamp
 from hooks.rotation.model.images import PrePull
 from hooks.rotation.model.policy import (
+    Cordon,
     Exclusion,
     InvalidPolicy,
     Jobs,
@@ -202,7 +203,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         required=tuple(surge.match_node_requirements.required),
         preferred=tuple(surge.match_node_requirements.preferred),
         fallback=surge.forceful_fallback.enabled,
-        cordon_at_once=surge.cordon != "WhenReady",
+        cordon=None if surge.cordon is None else Cordon(surge.cordon),
         parallelism=1 if recreate else surge.parallelism or 1,
         recreate=recreate,
         rotate_drifted=bool(spec.rotate_drifted),

@@ -18,6 +18,7 @@ from datetime import datetime, timedelta
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.deregistration import attempt_time_limit
+from hooks.rotation.checks.failover import Primary, primaries_on
 from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
@@ -33,7 +34,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import Cordon, Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
@@ -302,12 +303,12 @@ class GovernedRotation(Rotation):
         return self._pre_delete_objection if worth_checking and self.not_up_reason is None else None
 
     @property
-    def awaits_handover(self) -> bool:
+    def awaits_failover(self) -> bool:
         """Whether the only obstacle to draining the old node is a Pod that needs a failover first.
 
         An example is a database primary whose PodDisruptionBudget forbids its eviction.
         """
-        return self.objection is not None and self.objection.awaits_handover
+        return self.objection is not None and self.objection.awaits_failover
 
     @lazy
     def not_up_reason(self) -> Reason | None:
@@ -319,14 +320,25 @@ class GovernedRotation(Rotation):
     def _pre_delete_objection(self) -> Objection | None:
         return find_delete_objection(self.reader, self.deletion(), self.pool, self.claim)
 
+    @lazy
+    def primaries(self) -> list[Primary]:
+        """The primaries of databases on the old node, whose operators may fail over at the cordon."""
+        return primaries_on(self.reader, self.claim.node_name)
+
+    @property
+    def is_cordoned(self) -> bool:
+        """Whether the sync request shows the old node as cordoned."""
+        node = self.view.node_named(self.claim.node_name)
+        return node is not None and node.unschedulable
+
     @property
     def awaits_cordon(self) -> bool:
-        """Whether the policy has ``cordon: WhenReady`` and the old node is not cordoned yet.
-
-        With that setting, noderotation delays cordoning the old node until the new node is ready.
-        """
+        """Whether the old node's cordon was delayed until the new node is ready, and is still missing."""
         node = self.view.node_named(self.claim.node_name)
-        return not self.policy.cordon_at_once and (node is None or not node.unschedulable)
+        # The `avoid` label stands in for a delayed cordon.
+        is_labelled = node is not None and node.avoided is not None
+        is_delayed = is_labelled or self.policy.cordon is Cordon.WHEN_READY
+        return is_delayed and not self.is_cordoned
 
     @lazy
     def conflicting_reservations(self) -> tuple[WorkloadReservation, ...]:

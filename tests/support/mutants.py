@@ -114,7 +114,7 @@ MUTANTS = (
         (
             Substitution(
                 "hooks/rotation/steps/wait.py",
-                "protect(rotation, claim.node_name, cordon=True)",
+                "protect(rotation, node, cordon=True)",
                 "protect(rotation, claim.node_name)",
             ),
             Substitution(

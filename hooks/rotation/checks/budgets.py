@@ -1,8 +1,8 @@
 """Reads the PodDisruptionBudgets (PDBs) of a node's Pods, and recognizes those that open during a drain.
 
-Some PDBs allow no disruption until the drain has begun. An operator opens them after the cordon or after
+Some PDBs allow no disruption until the rotation has begun. An operator opens them after the cordon or after
 the first eviction attempt, or the graceful drain replaces the Pod without an eviction. Waiting for such a
-PDB before the drain would never end.
+PDB before the rotation starts would never end.
 """
 
 from __future__ import annotations
@@ -63,38 +63,49 @@ def _may_select_finished_pod(reader: Reader, namespace: str, selector: Selector)
 
 def opens_during_drain(reader: Reader, safety: Safety, budget: Budget, pod: Pod) -> bool:
     """Return whether a PDB that allows no disruption now is expected to let the Pod go during a drain."""
-    return is_operator_managed(safety, budget) or (
-        budget.never_allows
-        and (
-            is_replaced_by_rollout(budget, pod, reader.is_rolled)
-            or is_role_pdb(reader, budget, pod)
-        )
-    )
+    if is_operator_managed(safety, budget):
+        return True
+    return budget.never_allows and is_replaced_by_rollout(budget, pod, reader.is_rolled)
 
 
 def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget selects ``pod`` but none of the other Pods of its controller.
+    """Return whether the PDB never allows an eviction, and selects ``pod`` but no other instance.
 
-    Such a budget usually protects a Pod with a special role, such as a database's primary.
+    Such a PDB usually protects a Pod with a special role, such as a database's primary.
     """
-    alone = budget.expected == 1 and pdb_selects_pod(budget, pod)
-    # A Pod of a ReplicaSet, or a Pod without a controller, is assumed to have no special role.
-    if not alone or pod.controller_kind in {"", "ReplicaSet"}:
+    if not budget.never_allows or not pdb_selects_pod(budget, pod):
+        return False
+    # With `maxUnavailable`, Kubernetes expects all replicas of the controller, whatever the PDB selects.
+    if budget.expected > 1 and budget.opens_with_more_pods:
+        return False
+    # A Pod of a ReplicaSet or a Job, or a Pod without a controller, is assumed to have no special role.
+    if pod.controller_kind in {"", "ReplicaSet", "Job"}:
         return False
     # No failover moves the labels that a StatefulSet gives to one of its Pods.
     labels = {key: value for key, value in pod.labels.items() if key not in _IDENTITY_LABELS}
     if not pdb_selects_pod(budget, replace(pod, labels=labels)):
         return False
     try:
-        others = reader.pods_in(pod.namespace, Selector(identifying_labels(pod)))
+        others = other_instances(reader, pod)
     except ListTooLongError:
         # Without a special role the PDB counts as blocking, so the node is skipped and reported.
         return False
-    return any(
-        (other.controller_kind, other.controller_name) == (pod.controller_kind, pod.controller_name)
-        and not pdb_selects_pod(budget, other)
-        for other in others
-    )
+    return bool(others) and not any(pdb_selects_pod(budget, other) for other in others)
+
+
+def other_instances(reader: Reader, pod: Pod) -> list[Pod]:
+    """Return the other unfinished Pods of the Pod's controller, and those that set up a further one."""
+    labels = identifying_labels(pod)
+    # CloudNativePG clones a new instance in a Job, whose Pod is labelled with the name of the database.
+    has_jobs = not pod.has_builtin_controller and pod.controller_name in dict(labels).values()
+    controller = (pod.controller_kind, pod.controller_name)
+    instances = []
+    for other in reader.active_pods(pod.namespace, Selector(labels)):
+        is_sibling = (other.controller_kind, other.controller_name) == controller
+        is_joining = has_jobs and other.controller_kind == "Job"
+        if other.name != pod.name and (is_sibling or is_joining):
+            instances.append(other)
+    return instances
 
 
 def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, str], bool]) -> bool:

@@ -300,14 +300,12 @@ class Candidate:
     def drain_problem(self) -> str | None:
         """Return why Karpenter could never evict one of the Node's Pods, or None if the drain can end."""
         safety = self.situation.policy.safety
-        surge = self.mode is Mode.SURGE
-        return why_drain_cannot_finish(self.reader, safety, self.claim, before_cordon=surge)
+        return why_drain_cannot_finish(self.reader, safety, self.claim)
 
     def has_held_pods(self) -> bool:
         """Return whether a Pod on the Node can never be evicted."""
         safety = self.situation.policy.safety
-        surge = self.mode is Mode.SURGE
-        return bool(describe_held_pods(self.reader, safety, self.claim, before_cordon=surge))
+        return bool(describe_held_pods(self.reader, safety, self.claim))
 
     def hazards(self) -> list[Hazard]:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""

@@ -178,23 +178,17 @@ def refuses_eviction(budget: Budget, pod: Pod) -> bool:
     return budget.allowed <= 0 and (ready or not evicts_unready)
 
 
-def why_drain_cannot_finish(
-    reader: Reader, safety: Safety, claim: Claim, *, before_cordon: bool = False
-) -> str | None:
-    """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish.
-
-    If ``before_cordon`` is True, ignore PodDisruptionBudgets that are expected to stop blocking once the
-    Node is cordoned.
-    """
+def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str | None:
+    """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish."""
     # A terminationGracePeriod ends every drain, so the Pods and PDBs need not be read.
     if claim.termination_grace_period is not None:
         return None
     pods = reader.pods_on(claim.node_name)
-    budgets = (pdbs_after_cordon if before_cordon else read_budgets)(reader, safety, pods)
+    budgets = pdbs_after_failover(reader, safety, pods)
     blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
     if not blocked_pods:
         return None
-    blocked_for_good = describe_held_pods(reader, safety, claim, before_cordon=before_cordon)
+    blocked_for_good = describe_held_pods(reader, safety, claim)
     if not blocked_for_good:
         return (
             f"Karpenter cannot evict {join_for_event(blocked_pods.values())}, and the node has no"
@@ -207,27 +201,23 @@ def why_drain_cannot_finish(
     )
 
 
-def describe_held_pods(
-    reader: Reader, safety: Safety, claim: Claim, *, before_cordon: bool
-) -> dict[str, str]:
+def describe_held_pods(reader: Reader, safety: Safety, claim: Claim) -> dict[str, str]:
     """Describe each Pod on the NodeClaim's Node that can never be evicted and does not run to completion."""
     pods = reader.pods_on(claim.node_name)
-    budgets = (pdbs_after_cordon if before_cordon else read_budgets)(reader, safety, pods)
+    budgets = pdbs_after_failover(reader, safety, pods)
     lasting = (pod for pod in pods if not pod.runs_to_completion)
     return describe_unevictable_pods(lasting, budgets, reader.is_rolled, deadline(claim))
 
 
-def pdbs_after_cordon(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
-    """Return the PodDisruptionBudgets that still matter for a drain once the Node with ``pods`` is cordoned.
+def pdbs_after_failover(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
+    """Return the PodDisruptionBudgets of a node's Pods, except those that protect a database's primary.
 
-    The list leaves out a budget that protects only a Pod with a special role on that Node, such as a
-    database's primary. The database's operator is expected to fail over when the Node is cordoned.
+    :mod:`hooks.rotation.checks.failover` lets no drain begin while a primary is on the node.
     """
-    # Such a PDB is left out only if it never allows an eviction.
     return [
         budget
         for budget in read_budgets(reader, safety, pods)
-        if not budget.never_allows or not any(is_role_pdb(reader, budget, p) for p in pods)
+        if not any(is_role_pdb(reader, budget, pod) for pod in pods)
     ]
 
 

@@ -13,12 +13,13 @@ from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Final
 
-from hooks.rotation.checks.budgets import opens_during_drain, read_budgets
+from hooks.rotation.checks.budgets import is_role_pdb, opens_during_drain, read_budgets
 from hooks.rotation.checks.drain_blockers import (
     do_not_disrupt_blocker,
     join_for_event,
     pods_to_drain,
 )
+from hooks.rotation.checks.failover import database_problem
 from hooks.rotation.checks.jobs import awaited_pods, cut_short_until
 from hooks.rotation.checks.lasting import (
     LASTING,
@@ -219,9 +220,17 @@ def _eviction_hazards(
 
     ``pods`` are all Pods that the drain would evict.
     """
+    matching = [budget for budget in budgets if pdb_selects_pod(budget, pod)]
+    roles = [pdb for pdb in matching if is_role_pdb(reader, pdb, pod)]
+    # The delete waits for the failover, so the PDB of a primary matters here only if none can be expected.
+    if roles and (problem := database_problem(reader, pod)):
+        why = f"is a primary that PodDisruptionBudget {roles[0].name} protects, and {problem}"
+        outlook = Outlook(NEVER, "the primary role must move to another Pod first")
+        yield _hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook)
+        return
     if not pod.ready:
         return
-    matching = [budget for budget in budgets if pdb_selects_pod(budget, pod)]
+    matching = [pdb for pdb in matching if pdb not in roles]
     binding = [pdb for pdb in matching if not opens_during_drain(reader, safety, pdb, pod)]
     refusal = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.DISRUPTION_NOT_ALLOWED
     if len(matching) > 1:

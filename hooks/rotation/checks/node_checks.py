@@ -9,10 +9,12 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drift import drifted_early
+from hooks.rotation.checks.failover import describe_missing_failovers
 from hooks.rotation.checks.hazards import JOB_REASONS, blocking_hazard, forcible_from
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -126,6 +128,22 @@ def drain_can_end(candidate: Candidate) -> StartBlocker | None:
         skip=SkipReason.ENDLESS_DRAIN,
         awaits_jobs=not candidate.has_held_pods(),
     )
+
+
+def primaries_can_fail_over(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if the Node runs a database's primary, and would be deleted without a cordon."""
+    if candidate.mode is Mode.SURGE:
+        return None
+    safety = candidate.situation.policy.safety
+    missing = describe_missing_failovers(candidate.reader, safety, candidate.claim)
+    if not missing:
+        return None
+    detail = (
+        f"A rotation without a replacement node cannot wait for a failover, and {missing}. If the"
+        " database's operator fails over during a drain, select the PodDisruptionBudget in"
+        " safety.operatorManagedBudgets"
+    )
+    return StartBlocker(Reason.DISRUPTION_NOT_ALLOWED, detail=detail)
 
 
 def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:

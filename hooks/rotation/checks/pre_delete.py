@@ -15,6 +15,7 @@ from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.deregistration import plan_deregistration
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.model.lane import Mode
@@ -53,8 +54,8 @@ class Objection:
     reason: Reason
     detail: str
     cause: AvoidReason | None = None
-    awaits_handover: bool = False
-    """Whether cordoning the old node might solve the problem, for example through a database failover."""
+    awaits_failover: bool = False
+    """Whether only a database's failover is missing, which the cordon of the old node may bring about."""
 
 
 def find_delete_objection(
@@ -68,9 +69,7 @@ def find_delete_objection(
             Reason.OPTED_OUT, f"A user has set karpenter.sh/do-not-disrupt on Node {node.name}"
         )
     drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim)
-    if drain_problem is not None and why_drain_cannot_finish(
-        reader, write.policy.safety, claim, before_cordon=True
-    ):
+    if drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
     pod = reader.placeholder(placeholder_name_for(claim.name)) if write.mode is Mode.SURGE else None
     host = None if pod is None else reader.node(pod.node_name)
@@ -85,10 +84,9 @@ def find_delete_objection(
         objection = check_pods_fit(reader, pool, claim, host) or _check_images(
             reader, write.policy, claim, host
         )
-    # A remaining `drain_problem` is a PDB that protects a role, such as a database's primary. Cordoning the
-    # old node may make the database's operator move that role to another Pod.
-    if objection is None and drain_problem is not None:
-        return Objection(Reason.DRAIN_CANNOT_END, drain_problem, awaits_handover=True)
+    # The failover comes after all other checks, because it interrupts the database and cannot be undone.
+    if objection is None:
+        objection = _check_failovers(reader, write.policy, claim)
     # The node leaves its load balancers last, so that it serves for as long as the drain cannot begin.
     if objection is None and host is not None:
         blocker = plan_deregistration(reader, write.policy, claim, write.now).blocker
@@ -118,6 +116,14 @@ def find_reason_to_wait(
     last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, hazards, write.now)
     hazard = blocking_hazard(hazards, write.policy, claim, write.now, last_chance=last_chance)
     return None if hazard is None else Objection(hazard.reason, hazard.detail)
+
+
+def _check_failovers(reader: Reader, policy: Policy, claim: Claim) -> Objection | None:
+    missing = describe_missing_failovers(reader, policy.safety, claim)
+    if not missing:
+        return None
+    detail = f"The drain waits for a failover, because {missing}. {FAILOVER_ADVICE}"
+    return Objection(Reason.DISRUPTION_NOT_ALLOWED, detail, awaits_failover=True)
 
 
 def _check_health(reader: Reader, claim: Claim, host: Node) -> Objection | None:

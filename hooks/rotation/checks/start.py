@@ -37,6 +37,7 @@ from hooks.rotation.checks.node_checks import (
     not_a_successor,
     not_in_another_lane,
     not_opted_out,
+    primaries_can_fail_over,
 )
 from hooks.rotation.checks.pool_checks import (
     cooldown_is_over,
@@ -151,6 +152,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     NodeCheck(node_is_ready),
     NodeCheck(not_a_successor),
     NodeCheck(new_node_can_run_the_pods),
+    NodeCheck(primaries_can_fail_over),
     NodeCheck(drain_can_end),
     NodeCheck(no_drift_probe_is_running),
     WorkloadCheck(workloads_not_reserved),

@@ -65,6 +65,8 @@ class Claim:
     other_failures: int = 0
     frozen_attempt: ParsedTime = None
     waited_attempt: ParsedTime = None
+    failovers: str = ""
+    """The PDBs whose primaries the attempt's cordon has asked to fail over, separated by commas."""
     larger_node: str | None = None
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None

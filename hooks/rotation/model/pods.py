@@ -277,6 +277,11 @@ class Budget:
     changed: ParsedTime = None
     """When the ``DisruptionAllowed`` condition last changed."""
 
+    @property
+    def key(self) -> str:
+        """The PDB's namespace and name, as ``namespace/name``."""
+        return f"{self.namespace}/{self.name}"
+
 
 def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
     """Return whether the PodDisruptionBudget is in the Pod's namespace and selects the Pod."""

@@ -35,6 +35,13 @@ class Exclusion:
     reason: str = ""
 
 
+class Cordon(StrEnum):
+    """When a surge cordons the old node."""
+
+    AT_ONCE = "AtOnce"
+    WHEN_READY = "WhenReady"
+
+
 class OnLastChance(StrEnum):
     """What happens to a node that is still skipped for the sake of its Pods on its last chance."""
 
@@ -110,7 +117,8 @@ class Policy:
     )
     preferred: tuple[str, ...] = ()
     fallback: bool = False
-    cordon_at_once: bool = True
+    cordon: Cordon | None = None
+    """None if ``surge.cordon`` is unset. Only the cordon of a node with a primary is then delayed."""
     parallelism: int = 1
     recreate: bool = False
     rotate_drifted: bool = False

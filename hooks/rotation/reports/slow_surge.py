@@ -50,8 +50,7 @@ def warning_starts_at(rotation: GovernedRotation, why: Reason, began: datetime) 
     ``why`` is the cause of the wait. A cause that is normal at first, such as a node that is still starting,
     gets a grace period. For any other cause the result is ``began``, the start of the rotation attempt.
     """
-    awaits_handover = why is Reason.DRAIN_CANNOT_END and rotation.awaits_handover
-    if not why.traits.emits(On.SLOW_SURGE) and not awaits_handover:
+    if not why.traits.emits(On.SLOW_SURGE):
         return began
     # Every new node needs time to be provisioned and to lose its startup taints, and a workload can lack a
     # Pod for a moment. The delay is at most half of readyTimeout, so that an administrator can act before

@@ -52,9 +52,7 @@ class LoadReader:
         reader = self._brief_reader
         policy = situation.policy
         try:
-            held = describe_held_pods(
-                reader, policy.safety, claim, before_cordon=not policy.recreate
-            )
+            held = describe_held_pods(reader, policy.safety, claim)
             workloads = workloads_on(reader, claim.node_name)
         except ReadTimeoutError:
             raise

@@ -27,6 +27,7 @@ ATTEMPT_KEYS: Final = (
     names.SURGE_CLAIM,
     names.FROZEN_ATTEMPT,
     names.WAITED_ATTEMPT,
+    names.FAILOVERS,
     names.LARGER_NODE,
     names.PRE_PULL,
 )

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
 from hooks.rotation.checks.new_nodes import explain_new_node
 from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
@@ -116,6 +117,9 @@ def _end_overdue_or_aborted(
 ) -> Decision:
     """Return the changes that postpone the attempt if only its delete had to wait, and else fail it."""
     claim = rotation.claim
+    # A postponed attempt would start again at once, and cordon the primary's node over and over.
+    if text := _explain_missing_failover(rotation):
+        return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
         text = f"{_POSTPONED}. {wait.detail}"
@@ -293,6 +297,21 @@ def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
             rotation.reader.briefly(), rotation.deletion(), rotation.pool, rotation.claim
         )
     return None
+
+
+def _explain_missing_failover(rotation: GovernedRotation) -> str:
+    """Return the message for an attempt that had a successor and timed out for a failover, or else ""."""
+    claim = rotation.claim
+    if rotation.aborted or not claim.failovers or not claim.surge_claim:
+        return ""
+    missing = ""
+    with suppress(ReadError):
+        missing = describe_missing_failovers(rotation.brief_reader, rotation.policy.safety, claim)
+    return missing and (
+        "The rotation was rolled back, because a failover did not finish within surge.readyTimeout:"
+        f" {missing}. The old node keeps running, and noderotation will try again later."
+        f" {FAILOVER_ADVICE}"
+    )
 
 
 def _is_opted_out(rotation: GovernedRotation) -> bool:

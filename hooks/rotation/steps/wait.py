@@ -28,6 +28,7 @@ from hooks.rotation.model.durations import (
 )
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.policy import Cordon
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
@@ -38,6 +39,7 @@ from hooks.rotation.reports.slow_surge import (
     warning_starts_at,
 )
 from hooks.rotation.state.annotations import (
+    Changes,
     clear_delete_decision,
     record_delete_decision,
     reserve_workloads,
@@ -73,8 +75,8 @@ def await_successor(rotation: GovernedRotation) -> Decision:
     view = rotation.view
     started_at = rotation.started_at or now
     rejection = reject_unsuitable_successor(rotation)
-    # Every sync restores missing annotations on the NodeClaim, such as `state: pending`. If the policy has
-    # `cordon: WhenReady`, the cordon is delayed until the successor node is ready.
+    # Every sync restores missing annotations on the NodeClaim, such as `state: pending`. That write comes
+    # before the cordon, because it records the failovers that the cordon may cause.
     writes = _update_claim(rotation, has_host=rejection is None) + _protect_old_node(rotation)
     writes += protect_successor(rotation) if rejection is None else (rejection,)
     placeholder = desired_placeholder(rotation, settled=not writes and not view.strays.writes)
@@ -136,18 +138,41 @@ def _protect_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
 
     The update cordons or labels the Node to keep the Pod off. Return ``()`` if the Node needs no change.
     """
-    claim = rotation.claim
-    if rotation.policy.cordon_at_once:
-        return protect(rotation, claim.node_name, cordon=True)
-    # With `cordon: WhenReady`, the node first gets only the `avoid` label, which placeholder Pods stay away
-    # from. The node is cordoned once the new node is ready.
-    ready = (
-        rotation.placeholder_is_running
-        and not rotation.view.frozen
-        and rotation.not_ready_reason in {None, Reason.DEREGISTERING}
-    )
-    cordon = ready or rotation.awaits_handover
-    return protect(rotation, claim.node_name, cordon=cordon, avoid=AvoidReason.CANDIDATE.value)
+    node = rotation.claim.node_name
+    if _cordons_at_once(rotation):
+        return protect(rotation, node, cordon=True)
+    # Until the new node is ready, the node gets only the `avoid` label, which placeholder Pods stay away
+    # from.
+    cordon = _is_ready_for_cordon(rotation)
+    return protect(rotation, node, cordon=cordon, avoid=AvoidReason.CANDIDATE.value)
+
+
+def _cordons_at_once(rotation: GovernedRotation) -> bool:
+    if rotation.policy.cordon is not None:
+        return rotation.policy.cordon is Cordon.AT_ONCE
+    # A cordon makes a database fail over, which would be in vain if the attempt then got no new node.
+    return rotation.is_cordoned or not rotation.primaries
+
+
+def _is_ready_for_cordon(rotation: GovernedRotation) -> bool:
+    """Return whether the drain lacks only what comes after the cordon, such as a failover."""
+    if not rotation.placeholder_is_running or rotation.view.frozen:
+        return False
+    return rotation.not_ready_reason in {None, Reason.DEREGISTERING} or rotation.awaits_failover
+
+
+def _record_failovers(rotation: GovernedRotation) -> Changes:
+    """Return the annotation that names the PDBs of the primaries that the cordon asks to fail over."""
+    if rotation.is_cordoned:
+        # Someone else may have cordoned the node, or an older release.
+        is_asking = rotation.awaits_failover
+    else:
+        is_asking = _cordons_at_once(rotation) or _is_ready_for_cordon(rotation)
+    if not is_asking:
+        return {}
+    recorded = set(rotation.claim.failovers.split(",")) - {""}
+    budgets = recorded | {each.budget.key for each in rotation.primaries}
+    return {} if budgets == recorded else {names.FAILOVERS: ",".join(sorted(budgets))}
 
 
 def decide_to_delete(rotation: GovernedRotation) -> Decision:
@@ -244,6 +269,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     # existing Pod even during a freeze.
     changes = record_freeze(rotation) if rotation.view.pod is None else {}
     changes |= record_larger_node(rotation)
+    changes |= _record_failovers(rotation)
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:

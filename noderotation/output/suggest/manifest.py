@@ -96,7 +96,7 @@ def _settings(policy: Policy) -> Fields:
         "rotateDrifted": policy.rotate_drifted,
         "surge": {
             "parallelism": policy.parallelism,
-            "cordon": "AtOnce" if policy.cordon_at_once else "WhenReady",
+            "cordon": None if policy.cordon is None else policy.cordon.value,
             "readyTimeout": policy.ready_timeout,
             "deregistrationDelay": policy.deregistration_delay,
             "cooldownAfter": policy.cooldown_after,

@@ -160,6 +160,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "other-failures",
             "frozen-attempt",
             "waited-attempt",
+            "failovers",
             "larger-node",
             "pre-pull",
             "surge-claim",

@@ -1,0 +1,132 @@
+"""Tests whole rotations of a node that runs a database's primary. The tests play the operator."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from simulator.cluster.controller import Pace
+from simulator.cluster.objects import uid_of
+from simulator.verdict.queries import is_ready, node_of
+from simulator.verdict.rotations import rotations
+from tests.scenarios.databases import protect_primary, set_role
+from tests.scenarios.faults import fail_pod
+from tests.scenarios.foreseen import foresee, planned
+from tests.scenarios.hard_pools import ASSUMED, Pools
+from tests.scenarios.manifests import NAMESPACE, Shape, lodgers
+from tests.scenarios.policies import policy
+from tests.scenarios.stage import Object
+from tests.scenarios.world import World
+
+MINUTE = 60
+PRIMARY = "pa-db-0"
+
+
+@pytest.fixture
+def stage() -> Iterator[Pools]:
+    with Pools("p", pace=Pace()) as made:
+        yield made
+
+
+def database(stage: Pools, shape: Shape | None = None) -> World:
+    """Create two instances on a node each, and request the rotation of the primary's node."""
+    world = stage.pool(shape or Shape(grace="2m"))
+    members = lodgers("pa", "db", "3", 2) | {"kind": "StatefulSet"}
+    members["spec"] |= {"serviceName": "db", "podManagementPolicy": "Parallel"}
+    stage.api.apply_objects(members)
+    stage.pause(MINUTE)
+    protect_primary(stage, "pa-db", PRIMARY)
+    node = stage.api.get("Pod", PRIMARY, NAMESPACE)["spec"]["nodeName"]
+    (claim,) = (name for name in world.claims() if node_of(world.claim(name)) == node)
+    due = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
+    stage.api.patch("NodeClaim", claim, due)
+    return world
+
+
+def cordons(stage: Pools) -> int:
+    return sum(each.cordoned is not None for each in rotations(stage.changes, "pa"))
+
+
+def deletes(stage: Pools) -> int:
+    return sum(each.deleted is not None for each in rotations(stage.changes, "pa"))
+
+
+@pytest.mark.slow_except("defaults")
+@pytest.mark.parametrize(
+    ("shape", "cordon", "safety"),
+    [
+        pytest.param(None, {}, {}, id="defaults"),
+        pytest.param(Shape(grace=None), {}, {}, id="no grace period"),
+        pytest.param(None, {"cordon": "AtOnce"}, {}, id="AtOnce"),
+        pytest.param(None, {}, {"workloadChecks": "Warn"}, id="Warn"),
+        pytest.param(
+            Shape(grace="2m", lifetime="40m"), {}, {"onLastChance": "Rotate"}, id="last chance"
+        ),
+    ],
+)
+def test_a_primary_whose_role_does_not_move_survives(
+    stage: Pools, shape: Shape | None, cordon: Object, safety: Object
+) -> None:
+    world = database(stage, shape)
+    before = stage.api.get("Pod", PRIMARY, NAMESPACE)
+    node = before["spec"]["nodeName"]
+    world.live_for("720h")
+    stage.api.apply_objects(policy("pa", surge=cordon, safety=safety))
+    stage.wait_until("the attempt fails", lambda: bool(stage.told("RotationFailed")), 20 * MINUTE)
+
+    assert "PodDisruptionBudget pa-db-primary" in stage.told("RotationFailed")[0]
+    stage.pause(5)
+    after = stage.api.get("Pod", PRIMARY, NAMESPACE)
+    assert (uid_of(after), is_ready(after)) == (uid_of(before), True)
+    assert not stage.api.get("Node", node)["spec"].get("unschedulable")
+
+
+@pytest.mark.parametrize(("cordon", "expected"), [({}, 0), ({"cordon": "AtOnce"}, 1)])
+def test_without_capacity_only_an_explicit_setting_cordons_the_primary(
+    stage: Pools, cordon: Object, expected: int
+) -> None:
+    database(stage)
+    stage.sell_out()
+    stage.api.apply_objects(policy("pa", surge=cordon))
+    stage.pause(7 * MINUTE)
+
+    assert "No replacement node was ready" in stage.told("RotationFailed")[0]
+    assert cordons(stage) == expected
+
+
+def test_the_delete_waits_until_the_former_primary_is_ready_again(stage: Pools) -> None:
+    world = database(stage)
+    stage.api.apply_objects(policy("pa"))
+    stage.wait_until("the node is cordoned", lambda: cordons(stage) == 1)
+    set_role(stage, PRIMARY, "replica")
+    set_role(stage, "pa-db-1", "primary")
+    fail_pod(world, PRIMARY)
+    stage.pause(20 * MINUTE)
+
+    assert (cordons(stage), deletes(stage)) == (1, 0)
+    assert f"but Pod {NAMESPACE}/{PRIMARY} is not Ready" in stage.told("RotationFailed")[0]
+
+
+def test_the_primary_of_an_unhealthy_database_is_not_cordoned(stage: Pools) -> None:
+    fail_pod(database(stage), "pa-db-1")
+    stage.api.apply_objects(policy("pa"))
+    stage.pause(MINUTE)
+
+    assert cordons(stage) == 0
+    assert "PodDisruptionBudget pa-db-primary" in stage.told("WorkloadDegraded")[0]
+
+
+@pytest.mark.parametrize(
+    ("safety", "expected"), [({}, 0), ({"operatorManagedBudgets": {}}, 1)], ids=["", "vouched for"]
+)
+def test_recreate_deletes_a_primary_only_if_the_user_vouches_for_its_operator(
+    stage: Pools, safety: Object, expected: int
+) -> None:
+    database(stage)
+    stage.api.apply_objects(policy("pa", strategy="Recreate", safety=safety))
+    assert len(planned(foresee(stage, ASSUMED))) == expected
+    stage.pause(MINUTE)
+
+    assert deletes(stage) == expected
+    assert bool(stage.told("DisruptionNotAllowed")) is not bool(expected)
