@@ -172,6 +172,8 @@ LARGER_NODE: Final = PREFIX + "larger-node"
 """Whether Karpenter has launched the larger node that this attempt asks for."""
 FAILOVERS: Final = PREFIX + "failovers"
 """The PDBs, as ``namespace/name``, whose primaries were on the node when this attempt cordoned it."""
+SPREAD_RELAXED: Final = PREFIX + "spread-relaxed"
+"""``"true"`` once this attempt has stopped waiting for a node that keeps the Pods' preferred spread."""
 WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 """The ``started-at`` time of an attempt whose successor was up, but whose delete had to wait too long.
 
@@ -198,6 +200,8 @@ name longer than 63 characters is truncated and given a hash.
 """
 TENTATIVE_SIZE: Final = PREFIX + "tentative-size"
 """A label of a placeholder Pod that may be replaced by one of another size. The value gives the reason."""
+KEEPS_SPREAD: Final = PREFIX + "keeps-spread"
+"""A label of a placeholder Pod that requires the spread that the old node's Pods only prefer."""
 AVOID: Final = PREFIX + "avoid"
 """A Node label that keeps placeholder Pods off the Node. The value gives the reason.
 
@@ -382,6 +386,7 @@ HISTORY_UNAVAILABLE: Final = "HistoryUnavailable"
 NODE_CLOSED: Final = "NodeClosed"
 NODE_REOPENED: Final = "NodeReopened"
 SURGE_ENLARGED: Final = "SurgeEnlarged"
+SPREAD_NOT_KEPT: Final = "SpreadNotKept"
 SURGE_CLAMPED: Final = "SurgeClamped"
 SURGE_CLAMP_REFUSED: Final = "SurgeClampRefused"
 SURGE_CLAMP_BAND_EXCEEDED: Final = "SurgeClampBandExceeded"

@@ -45,6 +45,7 @@ class ClaimAnnotations(TypedDict, total=False):
     other_failures: Annotated[str, Field(alias=names.OTHER_FAILURES)]
     frozen_attempt: Annotated[str, Field(alias=names.FROZEN_ATTEMPT)]
     larger_node: Annotated[str, Field(alias=names.LARGER_NODE)]
+    spread_relaxed: Annotated[str, Field(alias=names.SPREAD_RELAXED)]
     waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
     failovers: Annotated[str, Field(alias=names.FAILOVERS)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]

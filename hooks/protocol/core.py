@@ -215,6 +215,7 @@ def pod_from(shape: PodShape) -> Pod:
         affinity=placement.pod_terms(affinity.get("podAffinity"), meta),
         anti_affinity=placement.pod_terms(affinity.get("podAntiAffinity"), meta),
         spread=placement.spread_constraints(spec, meta),
+        preferred_spread=placement.preferred_spread(spec, meta),
         tolerations=placement.tolerations(spec),
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),

@@ -179,9 +179,21 @@ class PodTermShape(TypedDict):
 
 
 class PodAffinity(TypedDict, total=False):
-    """The ``podAffinity`` or ``podAntiAffinity`` of a Pod. Only the required terms are read."""
+    """The ``podAffinity`` of a Pod. Only the required terms are read."""
 
     requiredDuringSchedulingIgnoredDuringExecution: list[PodTermShape] | None
+
+
+class WeightedPodTerm(TypedDict):
+    """A preferred Pod anti-affinity term. Its weight is not read."""
+
+    podAffinityTerm: PodTermShape
+
+
+class PodAntiAffinity(PodAffinity, total=False):
+    """The ``podAntiAffinity`` of a Pod."""
+
+    preferredDuringSchedulingIgnoredDuringExecution: list[WeightedPodTerm] | None
 
 
 class PVCSource(TypedDict):
@@ -211,7 +223,7 @@ class Affinity(TypedDict, total=False):
 
     nodeAffinity: NodeAffinity | None
     podAffinity: PodAffinity | None
-    podAntiAffinity: PodAffinity | None
+    podAntiAffinity: PodAntiAffinity | None
 
 
 class TolerationShape(TypedDict, total=False):

@@ -168,6 +168,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         other_failures=other_failures,
         frozen_attempt=parse_timestamp(annotations.get("frozen_attempt")),
         larger_node=annotations.get("larger_node") or None,
+        spread_relaxed=annotations.get("spread_relaxed") == names.TRUE,
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
         failovers=annotations.get("failovers") or "",
         surge_claim=annotations.get("surge_claim") or None,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
@@ -20,6 +21,7 @@ from hooks.rotation.model.pods import HostPort, PodTerm, Toleration, Volume
 from hooks.rotation.model.selectors import Requirement, Selector
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 _OPERATORS: Final = ("In", "NotIn", "Exists", "DoesNotExist")
 
 
@@ -59,6 +61,20 @@ def spread_constraints(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
     shapes = spec.get("topologySpreadConstraints") or ()
     hard = (shape for shape in shapes if shape.get("whenUnsatisfiable") != "ScheduleAnyway")
     return _parse_terms(hard, meta, "spec.topologySpreadConstraints")
+
+
+def preferred_spread(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
+    """Return a Pod's preferred anti-affinity terms, and its spread constraints with ``ScheduleAnyway``."""
+    anti_affinity = (spec.get("affinity") or {}).get("podAntiAffinity") or {}
+    shapes = [weighted["podAffinityTerm"] for weighted in anti_affinity.get(_PREFERRED) or ()]
+    constraints = spec.get("topologySpreadConstraints") or ()
+    shapes += (shape for shape in constraints if shape.get("whenUnsatisfiable") == "ScheduleAnyway")
+    terms: list[PodTerm] = []
+    for shape in shapes:
+        # An invalid preference is ignored, because it must not keep the Pod's node from being rotated.
+        with suppress(ShapeError):
+            terms += _parse_terms((shape,), meta, "spec")
+    return tuple(terms)
 
 
 def _parse_terms(

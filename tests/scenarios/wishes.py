@@ -12,6 +12,7 @@ FAMILY = "karpenter.kwok.sh/instance-family"
 LICENCE = "example.com/licence"
 DRIVER = "disks.example.com"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def rule(key: str, operator: str, *values: str) -> Object:
@@ -27,6 +28,12 @@ def on_any_of(*rules: Object) -> Object:
 def apart_from(labels: Object, key: str = HOST, **term: object) -> Object:
     """An anti-affinity to the Pods with these labels."""
     return {"affinity": {"podAntiAffinity": {REQUIRED: [_pods(labels, key) | term]}}}
+
+
+def preferably_apart_from(labels: Object, key: str = HOST, **term: object) -> Object:
+    """Return a preferred anti-affinity to the Pods with these labels."""
+    weighted = {"weight": 100, "podAffinityTerm": _pods(labels, key) | term}
+    return {"affinity": {"podAntiAffinity": {PREFERRED: [weighted]}}}
 
 
 def beside(labels: Object, key: str = HOST, **term: object) -> Object:

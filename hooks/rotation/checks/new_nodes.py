@@ -46,6 +46,17 @@ def is_node_launched_for(placeholder: Pod, obs: Observation, reader: Reader, old
     return False
 
 
+def has_launched_node(obs: Observation, old: Claim) -> bool:
+    """Return whether Karpenter has launched any node during the attempt, or has one that is starting."""
+    # A node that is lost, or that another rotation has taken, still shows that Karpenter can launch nodes.
+    for claim in obs.claims:
+        starting = not claim.initialized and not claim.deleting
+        launched = claim.instance_type or claim.node_name
+        if launched and (starting or created_during_attempt(claim, old)):
+            return True
+    return False
+
+
 def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
     """Return why the node that should replace ``old`` cannot take Pods, or "" if that is not known."""
     recorded = [claim for claim in obs.claims if claim.name == old.surge_claim != old.name]

@@ -68,6 +68,7 @@ class Claim:
     failovers: str = ""
     """The PDBs whose primaries the attempt's cordon has asked to fail over, separated by commas."""
     larger_node: str | None = None
+    spread_relaxed: bool = False
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
     due_requested: bool = False

@@ -122,6 +122,8 @@ class Pod:
     anti_affinity: tuple[PodTerm, ...] = ()
     spread: tuple[PodTerm, ...] = ()
     """The topology spread constraints. Like ``affinity`` and ``anti_affinity``, this omits preferences."""
+    preferred_spread: tuple[PodTerm, ...] = ()
+    """The preferred anti-affinity terms, and the topology spread constraints with ``ScheduleAnyway``."""
     host_ports: tuple[HostPort, ...] = ()
     volumes: tuple[Volume, ...] = ()
     claims_devices: bool = False

@@ -32,6 +32,7 @@ from hooks.rotation.successor.node_fit import Host, capacity_failure
 from hooks.rotation.successor.placeholder_size import ClampedResource, ClampOutcome, ClampResult
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.scheduling_warnings import Risk
+from hooks.rotation.successor.spread import unwanted_neighbour
 
 SUCCESS: Final = "success"
 FAILURE: Final = "failure"
@@ -366,6 +367,29 @@ def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     return _attempt_events(
         rotation.pool, claim, names.SURGE_CLAMP_BAND_EXCEEDED, notes, rotation.now
     )
+
+
+def spread_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
+    """Return a Warning if the accepted successor runs a Pod that a Pod of the old node prefers to avoid."""
+    claim = rotation.claim
+    reader = rotation.reader
+    node = rotation.host
+    host_pods = () if node is None else reader.pods_on(node.name)
+    pair = unwanted_neighbour(reader.pods_on(claim.node_name), host_pods)
+    if pair is None:
+        return ()
+    pod, neighbour = pair
+    why = (
+        "Karpenter provided no new node in time"
+        if claim.spread_relaxed
+        else "the old node would expire before another attempt"
+    )
+    note = (
+        f"Pod {pod.key} prefers not to share a node with Pod {neighbour.key}, but may move to that Pod's"
+        f" Node {neighbour.node_name}. noderotation did not wait for another node, because {why}. To"
+        " separate the Pods again, restart one of them when another node has capacity."
+    )
+    return (attempt_event(rotation.pool, claim, names.SPREAD_NOT_KEPT, note, rotation.now),)
 
 
 def _format_clamped_resource(cut: ClampedResource) -> str:

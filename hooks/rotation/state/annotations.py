@@ -29,6 +29,7 @@ ATTEMPT_KEYS: Final = (
     names.WAITED_ATTEMPT,
     names.FAILOVERS,
     names.LARGER_NODE,
+    names.SPREAD_RELAXED,
     names.PRE_PULL,
 )
 """The annotations of a NodeClaim that are removed when an attempt ends."""

@@ -34,6 +34,7 @@ from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
+from hooks.rotation.steps.spread import waits_for_spread
 from hooks.rotation.successor.larger_node import LargerNode, TentativeSize, launch_timeout
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
@@ -74,6 +75,8 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     outcome = rotation.claim.larger_node
     if outcome and larger_node_deadline(rotation) and not _is_launched(rotation, pod):
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
+    if rotation.claim.spread_relaxed and waits_for_spread(pod):
+        return DesiredPlaceholder(None, Reason.SURGE_PENDING)
     reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)
 
@@ -110,11 +113,17 @@ def _attempt_may_enlarge(rotation: GovernedRotation, claim: Claim) -> bool:
     # Larger nodes may launch and never work, which must not make the old node expire.
     if claim.failed_attempts != 1:
         return claim.failed_attempts == 0
+    return _has_time_for_another_attempt(rotation, claim)
+
+
+def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> bool:
+    """Return whether the next attempt could get a node before the old node expires, if this one fails."""
     timetable = rotation.governed.situation.timetable
     ends = add_clamped(rotation.started_at or rotation.now, rotation.time_limit)
-    failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=2)
-    third = timetable.calendar.first_open(timetable.retry_at(failed))
-    return add_clamped(third, rotation.time_limit) <= (deadline(claim) or NEVER)
+    retry_count = claim.failed_attempts + 1
+    failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
+    next_start = timetable.calendar.first_open(timetable.retry_at(failed))
+    return add_clamped(next_start, rotation.time_limit) <= (deadline(claim) or NEVER)
 
 
 def placeholder_creation_deadline(rotation: GovernedRotation) -> datetime:
@@ -239,6 +248,8 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
         rejected_new_node=bool(new),
         may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE
         and _attempt_may_enlarge(rotation, claim),
+        # A new node may start and never work, so the last attempt takes any node that has room.
+        keeps_spread=not claim.spread_relaxed and _has_time_for_another_attempt(rotation, claim),
     )
 
 

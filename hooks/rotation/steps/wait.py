@@ -32,7 +32,12 @@ from hooks.rotation.model.policy import Cordon
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, shortfall_events, started_event
+from hooks.rotation.reports.events import (
+    EVENT_REPEAT_PERIOD,
+    shortfall_events,
+    spread_events,
+    started_event,
+)
 from hooks.rotation.reports.slow_surge import (
     explain_slow_surge,
     report_surge_wait,
@@ -61,6 +66,7 @@ from hooks.rotation.steps.protect import (
     record_successor,
     reject_unsuitable_successor,
 )
+from hooks.rotation.steps.spread import record_relaxed_spread, spread_deadline
 from hooks.rotation.successor.node_fit import AvoidReason
 
 
@@ -99,6 +105,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         _after_timeout(rotation, started_at),
         placeholder_creation_deadline(rotation),
         larger_node_deadline(rotation),
+        spread_deadline(rotation),
         frozen_until,
         pull.ends_at,
         deregistered_by,
@@ -211,7 +218,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,
         reports=lines,
-        events=(*start_events, *shortfall_events(rotation)),
+        events=(*start_events, *shortfall_events(rotation), *spread_events(rotation)),
     )
 
 
@@ -270,6 +277,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     changes = record_freeze(rotation) if rotation.view.pod is None else {}
     changes |= record_larger_node(rotation)
     changes |= _record_failovers(rotation)
+    changes |= record_relaxed_spread(rotation)
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:

@@ -43,6 +43,7 @@ from hooks.rotation.successor.placeholder_size import (
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.pod_requests import PodCounts, max_resources, reschedulable_pods
 from hooks.rotation.successor.requirements import labels_satisfy, require_same_instance_type
+from hooks.rotation.successor.spread import SpreadRules, spread_rules
 from hooks.rotation.successor.taints import placeholder_tolerations
 
 _MAX_NAME_LENGTH: Final = 253
@@ -93,6 +94,8 @@ class PlaceholderContext:
     """Whether one of those Nodes was provisioned during the attempt."""
     may_enlarge: bool = True
     """Whether the attempt may ask for a larger node than the old one."""
+    keeps_spread: bool = True
+    """Whether the attempt requires a node that keeps the spread that the old node's Pods prefer."""
 
 
 def placeholder_name_for(claim_name: str) -> str:
@@ -170,6 +173,11 @@ def build_placeholder(
         cut.is_shared_device for cut in sizing.clamped.cuts
     ):
         policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
+    spread = spread_rules(pool, pods) if context.keeps_spread else SpreadRules()
+    # Like the policy's own keys, these are relaxed after attempts that got no node.
+    added_keys = [key for key in spread.same_labels if key not in policy.required]
+    policy = replace(policy, required=(*policy.required, *added_keys))
+    spread_label = {names.KEEPS_SPREAD: names.TRUE} if spread.anti_affinity or added_keys else {}
     node_rules = choose_node_affinity(pool, policy, claim, node, label_requirements)
     clamped = sizing.clamped
     tentative: dict[str, str] = {}
@@ -203,6 +211,7 @@ def build_placeholder(
             (
                 *(() if only_rotation else (_OTHER_PLACEHOLDERS,)),
                 *_anti_affinity_terms(moving_pods, pods),
+                *spread.anti_affinity,
             )
         ),
     }
@@ -217,6 +226,7 @@ def build_placeholder(
                 **settings.placeholder_labels,
                 **names.PLACEHOLDER_LABELS,
                 **tentative,
+                **spread_label,
                 names.SURGE_FOR: label_value(claim.name),
             },
             "annotations": {
@@ -276,7 +286,8 @@ def _should_force_new_node(pool: Pool, claim: Claim, node: Node, avoided: frozen
     allowed = all(
         labels_satisfy(rule, node.labels) for rule in pool.requirements if rule.key in node.labels
     )
-    return AvoidReason.SMALL in avoided or (allowed and count_capacity_failures(claim) < 1)
+    got_no_node = claim.spread_relaxed or count_capacity_failures(claim) > 0
+    return AvoidReason.SMALL in avoided or (allowed and not got_no_node)
 
 
 def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resources:

@@ -202,9 +202,7 @@ def _needs_agent_label(requirement: Requirement, pool_requirements: Term, old: N
     key = requirement.key
     met_by_old_node = requires_label(requirement) and labels_satisfy(requirement, old.labels)
     in_agent_domain = f".{key.rpartition('/')[0]}".endswith(_AGENT_LABEL_DOMAINS)
-    return (
-        met_by_old_node and in_agent_domain and not _is_known_to_karpenter(key, pool_requirements)
-    )
+    return met_by_old_node and in_agent_domain and not is_known_to_karpenter(key, pool_requirements)
 
 
 def _add_term(
@@ -222,7 +220,7 @@ def _add_term(
         if _is_node_name_requirement(normalized, old):
             if normalized.operator not in {"NotIn", "Exists"}:
                 return None
-        elif requires_label(normalized) and not _is_known_to_karpenter(
+        elif requires_label(normalized) and not is_known_to_karpenter(
             normalized.key, pool_requirements
         ):
             if not implied:
@@ -272,7 +270,7 @@ def _is_node_name_requirement(requirement: Requirement, old: Node) -> bool:
     return key in {names.HOSTNAME_LABEL, _NODE_NAME} or old.labels.get(key) == old.name
 
 
-def _is_known_to_karpenter(key: str, pool_requirements: Term) -> bool:
+def is_known_to_karpenter(key: str, pool_requirements: Term) -> bool:
     """Return whether Karpenter knows in advance that a new node will have this label.
 
     If a Pod requires a label that Karpenter does not know, Karpenter provisions no node for the Pod.

@@ -1,4 +1,4 @@
-"""Required affinity and anti-affinity between Pods.
+"""Affinity and anti-affinity between Pods.
 
 Owns the three checks of the scheduler's plugin InterPodAffinity; preferred terms are only scores.
 Seen in kube-scheduler v1.36.3 ``framework/plugins/interpodaffinity/filtering.go`` and
@@ -24,6 +24,7 @@ AFFINITY_UNMET: Final = "node(s) didn't match pod affinity rules"
 ANTI_AFFINITY_UNMET: Final = "node(s) didn't match pod anti-affinity rules"
 OTHERS_ANTI_AFFINITY_UNMET: Final = "node(s) didn't satisfy existing pods anti-affinity rules"
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +50,13 @@ class AffinityTerm:
 def affinity_terms(pod: Obj, kind: str) -> tuple[AffinityTerm, ...]:
     """Return the required terms of ``podAffinity`` or ``podAntiAffinity``."""
     return tuple(_term(term, pod) for term in _required(pod, kind))
+
+
+def preferred_anti_affinity(pod: Obj) -> list[tuple[int, AffinityTerm]]:
+    """Return the preferred terms of ``podAntiAffinity``, each with its weight."""
+    affinity: Obj = (pod.get("spec") or {}).get("affinity") or {}
+    preferred: list[Obj] = (affinity.get("podAntiAffinity") or {}).get(_PREFERRED) or []
+    return [(int(one["weight"]), _term(one["podAffinityTerm"], pod)) for one in preferred]
 
 
 def _required(pod: Obj, kind: str) -> list[Obj]:

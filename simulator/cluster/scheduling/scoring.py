@@ -1,10 +1,11 @@
 """Which of the places that fit a Pod the scheduler would take.
 
 Owns the scores that tell Nodes apart in our worlds, with kube-scheduler's weights: preferred node
-affinity, PreferNoSchedule taints, free room, and an even spread. Preferred affinity between Pods,
-balance of resources and images are not modelled. Seen in kube-scheduler v1.36.3
-``apis/config/v1/default_plugins.go`` (weights), ``framework/plugins/nodeaffinity``,
-``tainttoleration``, ``noderesources/least_allocated.go``, ``podtopologyspread/scoring.go``.
+affinity, the Pod's own preferred anti-affinity, PreferNoSchedule taints, free room, and an even spread.
+Other preferences between Pods, balance of resources and images are not modelled. Seen in kube-scheduler
+v1.36.3 ``apis/config/v1/default_plugins.go`` (weights), ``framework/plugins/nodeaffinity``,
+``tainttoleration``, ``noderesources/least_allocated.go``, ``podtopologyspread/scoring.go``,
+``interpodaffinity/scoring.go``.
 """
 
 from __future__ import annotations
@@ -12,10 +13,12 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from simulator.cluster.objects import controller_ref, is_terminating, labels_of, namespace_of
 from simulator.cluster.scheduling.nodeaffinity import matches_node, preferred_terms
+from simulator.cluster.scheduling.podaffinity import preferred_anti_affinity
 from simulator.cluster.scheduling.podselector import pod_selector
 from simulator.cluster.scheduling.resources import requests_of
 from simulator.cluster.scheduling.taints import tolerates
@@ -25,7 +28,7 @@ if TYPE_CHECKING:
     from simulator.cluster.scheduling.snapshot import Place, Snapshot
 
 _BEST: Final = 100
-_TAINTS, _AFFINITY, _SPREAD = 3, 2, 2
+_TAINTS, _AFFINITY, _SPREAD, _ANTI_AFFINITY = 3, 2, 2, 2
 """The weights; free room has 1."""
 
 _HOSTNAME: Final = "kubernetes.io/hostname"
@@ -40,10 +43,12 @@ def best(pod: Obj, places: Sequence[Place], snapshot: Snapshot) -> list[Place]:
     affinity = _shares([_preference(pod, place) for place in places])
     clean = [_BEST - share for share in _shares([_disliked(pod, place) for place in places])]
     spread = _evenness(pod, places, snapshot)
+    distance = _distance(pod, places, snapshot)
     scores = [
         _TAINTS * clean[index]
         + (_AFFINITY * affinity[index])
         + (_SPREAD * spread[index])
+        + (_ANTI_AFFINITY * distance[index])
         + _free_room(pod, place, snapshot)
         for index, place in enumerate(places)
     ]
@@ -78,6 +83,19 @@ def _free_room(pod: Obj, place: Place, snapshot: Snapshot) -> int:
         if (whole := place.allocatable.get(name, 0)) > 0
     ]
     return int(sum(shares)) // len(shares) if shares else 0
+
+
+def _distance(pod: Obj, places: Sequence[Place], snapshot: Snapshot) -> list[int]:
+    """Return how well each place avoids the Pods that the Pod prefers to avoid, in percent."""
+    penalties = [0] * len(places)
+    for weight, term in preferred_anti_affinity(pod):
+        key = term.topology_key
+        counts = _counts(key, partial(term.means, snapshot=snapshot), snapshot)
+        for index, place in enumerate(places):
+            if key in place.labels:
+                penalties[index] += weight * counts[place.labels[key]]
+    worst = max(penalties)
+    return _shares([worst - penalty for penalty in penalties])
 
 
 def _evenness(pod: Obj, places: Sequence[Place], snapshot: Snapshot) -> list[int]:

@@ -162,6 +162,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "waited-attempt",
             "failovers",
             "larger-node",
+            "spread-relaxed",
             "pre-pull",
             "surge-claim",
             "due",

@@ -53,6 +53,17 @@ def test_pods_of_a_workload_are_spread_without_asking_for_it() -> None:
     assert [one.name for one in best(mine, places, Snapshot(places, {"m": [mine]}))] == ["n"]
 
 
+def test_preferred_anti_affinity_outweighs_free_room() -> None:
+    weighted = {"weight": 1, "podAffinityTerm": web()}
+    preferred = {"preferredDuringSchedulingIgnoredDuringExecution": [weighted]}
+    mine = pod(cpu="0", affinity={"podAntiAffinity": preferred})
+    stranger = pod()
+    stranger["metadata"]["labels"] = {}
+    places = [place("m"), place("n", zone="b"), place("t")]
+    snapshot = Snapshot(places, {"m": [mine], "n": [stranger]})
+    assert [one.name for one in best(mine, places, snapshot)] == ["n"]
+
+
 def test_a_spread_that_may_be_broken_is_kept_where_it_can_be() -> None:
     constraint = web(maxSkew=1, whenUnsatisfiable="ScheduleAnyway")
     mine = pod(cpu="0", topologySpreadConstraints=[constraint])

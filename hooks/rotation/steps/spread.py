@@ -1,0 +1,50 @@
+"""Decides how long a rotation waits for a node that keeps the spread that the old node's Pods prefer.
+
+:mod:`hooks.rotation.successor.spread` works out what such a node is like.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.rotation.checks.new_nodes import has_launched_node
+from hooks.rotation.context import GovernedRotation
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.state.annotations import Changes
+from hooks.rotation.successor.larger_node import TentativeSize, launch_timeout
+
+_STARTUP_SHARE: Final = 0.75
+"""The share of an attempt in which a new node must start. The rest is left for using an existing node."""
+
+
+def waits_for_spread(pod: Pod) -> bool:
+    """Return whether the placeholder Pod has no node, and might get one without the preferred spread."""
+    # A larger node is given up first, because a smaller new node may still keep the spread.
+    is_larger = pod.labels.get(names.TENTATIVE_SIZE) == TentativeSize.LARGER
+    return names.KEEPS_SPREAD in pod.labels and not pod.node_name and not is_larger
+
+
+def spread_deadline(rotation: GovernedRotation) -> datetime | None:
+    """Return when the placeholder Pod stops requiring the preferred spread, if it waits for that."""
+    pod = rotation.view.pod
+    if pod is None or not waits_for_spread(pod):
+        return None
+    obs = rotation.view.obs
+    created = pod.created if isinstance(pod.created, datetime) else rotation.now
+    launched_by = add_clamped(created, launch_timeout(rotation.policy, obs.claims))
+    if not has_launched_node(obs, rotation.claim):
+        return launched_by
+    started_at = rotation.started_at or rotation.now
+    started_by = add_clamped(started_at, rotation.policy.ready_timeout * _STARTUP_SHARE)
+    return max(launched_by, started_by)
+
+
+def record_relaxed_spread(rotation: GovernedRotation) -> Changes:
+    """Return the change to the old NodeClaim that records that this attempt does without the spread."""
+    given_up_at = spread_deadline(rotation)
+    if given_up_at is None or rotation.now < given_up_at or rotation.claim.spread_relaxed:
+        return {}
+    return {names.SPREAD_RELAXED: names.TRUE}
