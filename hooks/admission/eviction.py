@@ -2,7 +2,8 @@
 
 The handler parses the request, reads the objects that :mod:`hooks.drain` needs for its decision, and
 records a rollout request on the Deployment if needed. It then responds, and emits Events afterwards. It
-never starts a rollout. If the handler itself fails, it allows the eviction with a warning.
+never starts a rollout. If the handler itself fails, it allows the eviction with a warning, unless it is
+already delaying that eviction.
 
 The number of reads does not grow with the cluster or with the Deployment. All reads
 and patches finish before the request's deadline, and nothing else delays the response.
@@ -12,6 +13,7 @@ from __future__ import annotations
 
 import math
 import operator
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -30,8 +32,8 @@ from hooks.cluster.events import EventCache, EventRecorder
 from hooks.cluster.patches import build_patch
 from hooks.drain.consequences import Verdict
 from hooks.drain.model import DrainContext, EvictionCase, Kind, Read, Review, Unread
-from hooks.drain.reasons import Reason
-from hooks.drain.verdict import allow_after_failure, decide_eviction
+from hooks.drain.reasons import FAILURES, Reason
+from hooks.drain.verdict import allow_after_failure, decide_eviction, keep_delaying
 from hooks.drain.writes import DeploymentEvent
 from hooks.protocol.admission_review import parse_review
 from hooks.protocol.errors import ShapeError
@@ -41,6 +43,11 @@ from hooks.telemetry.drainlog import DrainLog
 
 MAX_PATCH_ATTEMPTS: Final = 200
 """The most patches of one review. If every patch conflicts, the review's deadline usually passes first."""
+CONFLICT_PAUSE: Final = 0.25
+"""The seconds to wait after a conflict that no change of the Deployment explains.
+
+An admission policy that refuses every patch looks like such a conflict, and must not cause a flood of calls.
+"""
 POD_PATCH_TIMEOUT: Final = 0.5
 """The time limit, in seconds, for annotating the Pod. A failure costs at most a spare node."""
 EMPTY_REVIEW: Final = Review(namespace="", pod="", is_eviction=False)
@@ -81,7 +88,7 @@ class EvictionReview:
         # No valid response is possible without a `uid`, so the ShapeError for a missing one is not
         # caught.
         parsed = parse_review(body)
-        verdict = self._decide_or_allow(parsed.review, deadline, request_id)
+        verdict = self._decide(parsed.review, deadline, request_id)
         if verdict.announcements:
             # Any Deployment patch has succeeded by now. The job is not bound by `deadline`, and may run
             # long after the response is sent.
@@ -91,16 +98,30 @@ class EvictionReview:
         self.log.log_eviction(review.namespace, review.pod, verdict, request_id)
         return render(parsed, verdict)
 
-    def _decide_or_allow(
-        self, review: Review | ShapeError, deadline: float, request_id: str
-    ) -> Verdict:
-        """Return the decision to allow or deny an eviction. If deciding fails, allow the eviction."""
+    def _decide(self, review: Review | ShapeError, deadline: float, request_id: str) -> Verdict:
+        """Return the decision to allow or deny an eviction. A failure neither begins nor ends a delay."""
         if isinstance(review, ShapeError):
             return allow_after_failure(
                 Reason.MALFORMED_REVIEW, f"The AdmissionReview is invalid ({review})"
             )
+        settings = self.settings
+        terms = DrainContext(
+            self.clock(),
+            settings.rollout_timeout,
+            settings.enabled_annotation,
+            settings.protect_last_replica,
+        )
+        verdict = self._decide_or_allow(EvictionCase(review, terms), deadline, request_id)
+        if verdict.reason in FAILURES:
+            until = self.memory.delayed_until(review)
+            if until is not None and terms.now < until:
+                return keep_delaying(verdict, until)
+        return verdict
+
+    def _decide_or_allow(self, case: EvictionCase, deadline: float, request_id: str) -> Verdict:
+        """Return the decision to allow or deny an eviction. If deciding fails, allow the eviction."""
         try:
-            return self._decide_and_patch(review, self.within(deadline))
+            return self._decide_and_patch(case, deadline)
         except OutOfTime:
             return allow_after_failure(
                 Reason.OUT_OF_TIME, "The webhook ran out of time while checking the Pod"
@@ -117,16 +138,10 @@ class EvictionReview:
                 f"The webhook had an internal error, which is logged with request_id {request_id}",
             )
 
-    def _decide_and_patch(self, review: Review, api: DrainApi) -> Verdict:
+    def _decide_and_patch(self, case: EvictionCase, deadline: float) -> Verdict:
         """Decide whether to allow the eviction, patch the Deployment if needed, and return the decision."""
-        settings = self.settings
-        terms = DrainContext(
-            self.clock(),
-            settings.rollout_timeout,
-            settings.enabled_annotation,
-            settings.protect_last_replica,
-        )
-        case, reads = EvictionCase(review, terms), EvictionReader(api)
+        api = self.within(deadline)
+        reads = EvictionReader(api)
         tried: list[object] = []
         while True:
             case, verdict = self._read_and_decide(case, reads)
@@ -138,8 +153,7 @@ class EvictionReview:
             if verdict.patch is None:
                 break
             version = reads.deployment["metadata"].get("resourceVersion")
-            # If the Deployment does not change between conflicts, the patch itself cannot be applied.
-            if len(tried) == MAX_PATCH_ATTEMPTS or tried[-2:] == [version, version]:
+            if not _wait_for_next_patch(tried, version, deadline):
                 return allow_after_failure(
                     Reason.TRACKING_NOT_WRITTEN,
                     "The webhook failed to annotate the Deployment (every patch conflicted with"
@@ -164,7 +178,7 @@ class EvictionReview:
                 # The eviction is safe if the new kept Pod is still outside the drain after the patch.
                 case = self._outdated(case)
         self.memory.note(case, verdict)
-        _annotate_pod(review, verdict, reads)
+        _annotate_pod(case.review, verdict, reads)
         return verdict
 
     def _outdated(self, case: EvictionCase) -> EvictionCase:
@@ -193,6 +207,21 @@ class EvictionReview:
         with suppress(OutOfTime):
             for event in events:
                 recorder.create(event_body(event))
+
+
+def _wait_for_next_patch(tried: list[object], version: object, deadline: float) -> bool:
+    """Pause if the Deployment has not changed between conflicts, and return whether to patch it again.
+
+    ``tried`` has the resourceVersion of each earlier patch, and ``version`` is the current one.
+    """
+    if len(tried) == MAX_PATCH_ATTEMPTS:
+        return False
+    if tried[-2:] != [version, version]:
+        return True
+    if deadline - time.monotonic() < 2 * CONFLICT_PAUSE:
+        return False
+    time.sleep(CONFLICT_PAUSE)
+    return True
 
 
 def _annotate_pod(review: Review, verdict: Verdict, reads: EvictionReader) -> None:

@@ -16,7 +16,7 @@ from typing import Final, TypeAlias
 
 from hooks.drain.consequences import Verdict
 from hooks.drain.last_replica import DENIALS
-from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure
+from hooks.drain.model import DenialHistory, Deployment, EvictionCase, Pod, ReadFailure, Review
 from hooks.lru import LRUCache
 
 MAX_REMEMBERED_PODS: Final = 10_000
@@ -48,6 +48,8 @@ class DenialMemory:
         # An entry expires when the Pod's eviction has not been requested for this long.
         self._retention = max(2 * timeout, MIN_RETENTION)
         self._entries: LRUCache[Key, MemoryEntry] = LRUCache(MAX_REMEMBERED_PODS)
+        # When each delay times out, by the Pod's namespace and name, which are known without any read.
+        self._delays: LRUCache[Key, datetime] = LRUCache(MAX_REMEMBERED_PODS)
         # Makes each read-modify-write of the cache atomic.
         self._lock = Lock()
 
@@ -67,6 +69,11 @@ class DenialMemory:
                 # Postpone the expiry of the entry.
                 self._entries.put(key, MemoryEntry(remembered, now))
         return replace(case, remembered=remembered)
+
+    def delayed_until(self, review: Review) -> datetime | None:
+        """Return the timeout that this process stated in its last denial of the Pod's eviction, or None."""
+        with self._lock:
+            return self._delays.get((review.namespace, review.pod))
 
     def forget_withdrawn(self, case: EvictionCase) -> EvictionCase:
         """Forget the denials of a Pod's eviction if the rollout that should replace the Pod will not start.
@@ -99,6 +106,9 @@ class DenialMemory:
 
         Call this just before responding, after any patch to the Deployment has succeeded.
         """
+        if verdict.until is not None:
+            with self._lock:
+                self._delays.put((case.review.namespace, case.review.pod), verdict.until)
         # Skip an eviction that was allowed, or that was denied because of a rollout for another Pod.
         if not verdict.counts:
             return

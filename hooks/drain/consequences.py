@@ -53,6 +53,8 @@ class Consequences:
     denial that counts is kept in :class:`hooks.drain.model.DenialHistory`.
     """
     pod_annotations: tuple[tuple[str, str], ...] = ()
+    until: datetime | None = None
+    """When the delay times out, or None if the eviction is allowed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +76,8 @@ class Verdict:
     """Whether this denial counts towards the maximum time for which the Pod's eviction may be denied."""
     pod_annotations: tuple[tuple[str, str], ...] = ()
     """The annotations to set on the Pod after the patch. If that fails, the answer stays the same."""
+    until: datetime | None = None
+    """When the delay times out, or None if the eviction is allowed."""
 
 
 def build_verdict(
@@ -94,6 +98,7 @@ def build_verdict(
         deployment=deployment.key if deployment else "",
         counts=consequences.counts,
         pod_annotations=consequences.pod_annotations,
+        until=consequences.until,
     )
 
 
@@ -119,13 +124,14 @@ def dry_run(facts: Facts) -> Consequences:
 
 def pod_not_read(facts: Facts) -> Consequences:
     """Return Consequences with a denial message: the webhook failed to read the Pod to be evicted."""
-    # This is the only failure for which the webhook denies an eviction. The Pod might be the only replica
-    # of its Deployment.
+    # This is the only failure that begins a delay. The Pod might be the only replica of its Deployment.
     review = facts.review
+    since = facts.case.remembered.denied_since or facts.terms.now
     return Consequences(
         f"{MESSAGE_PREFIX}: The webhook failed to get Pod {review.namespace}/{review.pod}"
         f" ({_read_error(facts.case.pod)}). Retry the eviction.",
         counts=True,
+        until=since + facts.terms.rollout_timeout,
     )
 
 
@@ -141,9 +147,8 @@ def pod_not_read_for_long(facts: Facts) -> Consequences:
 def owner_not_read(facts: Facts) -> Consequences:
     """Return Consequences with a warning: the webhook failed to read the Pod's ReplicaSet or Deployment.
 
-    The webhook allows the eviction in this case.
+    The webhook allows the eviction in this case, unless its delay has already begun.
     """
-    # A failure to find the Pod's owner never blocks a drain.
     error = _read_error(facts.case.deployment) or _read_error(facts.case.replica_set)
     return _warn(
         f"The webhook failed to get the Pod's ReplicaSet or Deployment ({error}). {NOT_PROTECTED}"
@@ -311,6 +316,7 @@ def _begin_tracking(facts: Facts, note: str, since: str, *, rolled_for: str | No
     denial = _deny(facts, note, since)
     return Consequences(
         message=denial.message,
+        until=denial.until,
         pod_annotations=annotations_for_replaced_pod(facts),
         counts=True,
         patch=build_patch(
@@ -361,6 +367,7 @@ def _deny(facts: Facts, cause: str, since: str) -> Consequences:
         f" began at {since} and"
         f" times out at {format_stamp(until)}.",
         counts=not facts.is_for_another_pod,
+        until=until,
     )
 
 

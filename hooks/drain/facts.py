@@ -194,6 +194,13 @@ class Facts:
         return self.tracking.state is State.LIVE
 
     @property
+    def is_singleton(self) -> bool:
+        """Whether the Deployment has one replica, or still depends on one Pod after a scale-up in a delay."""
+        if self.deployment.replicas == 1:
+            return True
+        return self.is_tracked and rollout.is_scaling_up_from_one(self.deployment)
+
+    @property
     def has_two_ready(self) -> bool:
         """Whether the Deployment's status reports more than one ready Pod."""
         return self.deployment.ready > 1
@@ -278,6 +285,9 @@ class Facts:
     @property
     def has_rollout_obstacle(self) -> bool:
         """Whether the Deployment's spec prevents a new Pod from being ready before the old one is removed."""
+        # A delay that has begun continues if its replacement Pod is on the way.
+        if self.is_tracked and rollout.expects_second_pod(self.deployment):
+            return False
         return rollout.find_obstacle(self.deployment) is not None
 
     def _is_denied_for(self, span: timedelta) -> bool:

@@ -192,7 +192,8 @@ class _Replicas:
             f"{MESSAGE_PREFIX}: The eviction is delayed to make sure that Pod {kept.name} of"
             f" Deployment {self.facts.deployment.key} stays. {_describe_wait(began, IN_FLIGHT)}"
         )
-        follows = Consequences(message, patch=self._patch(record or self.record), counts=True)
+        patch = self._patch(record or self.record)
+        follows = Consequences(message, patch=patch, counts=True, until=began + IN_FLIGHT)
         return _verdict(self.facts, Reason.KEPT_POD_CHANGING, follows)
 
     def _patch(self, record: KeptPod) -> PatchDeployment | None:
@@ -252,6 +253,7 @@ def _delayed(facts: Facts, since: datetime, patch: PatchDeployment | None) -> Co
         patch=patch,
         announcements=(event,) if patch else (),
         counts=True,
+        until=since + timeout_of(deployment, terms),
     )
 
 

@@ -181,6 +181,8 @@ class Deployment:
     deleting: bool = False
     annotations: Mapping[str, str] = field(default_factory=dict)
     """All annotations of the Deployment, used to look up the configurable opt-in annotation."""
+    owner: str = ""
+    """The kind and name of the Deployment's owner, such as an operator's custom resource, or empty."""
     # spec
     replicas: int = 1
     paused: bool = False
@@ -239,6 +241,11 @@ class Deployment:
     def key(self) -> str:
         """The namespace and name, such as ``shop/web``."""
         return f"{self.namespace}/{self.name}"
+
+    @property
+    def available(self) -> int:
+        """The number of Pods that have been ready for minReadySeconds."""
+        return self.ready - self.ready_not_available
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,13 @@ from hooks.drain.facts import is_opted_out
 from hooks.drain.model import Deployment, DrainContext, Malformed, RemainingPod
 from hooks.drain.nodes import can_schedule_on_draining_node, scheduling_advice
 from hooks.drain.reasons import Outcome, Stage
-from hooks.drain.rollout import find_obstacle, is_complete, is_settled
+from hooks.drain.rollout import (
+    expects_second_pod,
+    find_obstacle,
+    is_complete,
+    is_scaling_up_from_one,
+    is_settled,
+)
 from hooks.drain.tracking import (
     State,
     Tracking,
@@ -156,12 +162,7 @@ def _complete(view: View) -> Step:
     # The Pod that remains determines the outcome, which the Deployment's status does not show.
     took, survivor, deployment = _elapsed(view), view.survivor, view.deployment
     if survivor and survivor.pod.uid == deployment.last_pod_uid:
-        note = (
-            f"The rollout requested at {view.tracking.stamp} was undone, probably by a GitOps"
-            " tool. No replacement is coming, so the graceful drain no longer delays the"
-            f" eviction of Pod {survivor.pod.name}. Configure your GitOps tool to"
-            f" ignore the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template."
-        )
+        note = _describe_revert(view, survivor.pod.name)
         return _end_with_event(view, Outcome.REVERTED, names.DRAIN_REVERTED, note, took)
     if (
         survivor
@@ -179,6 +180,22 @@ def _complete(view: View) -> Step:
         f"{view.tracking.stamp} and completed after {format_span(took)}."
     )
     return _end_with_event(view, Outcome.COMPLETED, names.DRAIN_COMPLETED, note, took)
+
+
+def _describe_revert(view: View, pod: str) -> str:
+    """Return a message that says who has probably undone the restart, and what to do about it."""
+    annotation = f"the annotation {names.POD_TEMPLATE_RESTARTED_AT} in the Pod template"
+    if view.deployment.owner:
+        culprit = f"the operator of {view.deployment.owner}, which owns the Deployment"
+        advice = f"Run two replicas, or configure the operator to keep {annotation}"
+    else:
+        culprit = "a GitOps tool"
+        advice = f"Configure your GitOps tool to ignore {annotation}"
+    return (
+        f"The rollout requested at {view.tracking.stamp} was undone, probably by {culprit}. No"
+        f" replacement is coming, so the graceful drain no longer delays the eviction of Pod {pod}."
+        f" {advice}."
+    )
 
 
 def _time_out(view: View) -> Step:
@@ -264,7 +281,7 @@ TABLE: Final[tuple[Row, ...]] = (
     ),
     Row(
         Stage.NOT_A_SINGLETON,
-        lambda v: v.deployment.replicas != 1,
+        lambda v: v.deployment.replicas != 1 and not is_scaling_up_from_one(v.deployment),
         _cancel_with(Outcome.SCALED),
     ),
     Row(
@@ -275,14 +292,17 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(Stage.TIMED_OUT, lambda v: v.tracking.state is State.TIMED_OUT, _time_out),
     Row(
         Stage.NO_SUCCESSOR_FIRST,
-        lambda v: find_obstacle(v.deployment) is not None,
+        lambda v: find_obstacle(v.deployment) is not None and not expects_second_pod(v.deployment),
         _give_up,
     ),
+    # The scale-up creates the Pod that the eviction waits for, so no restart is needed.
+    Row(Stage.SCALING_UP, lambda v: v.deployment.replicas > 1, _wait),
     Row(Stage.ROLLING, lambda v: v.has_rolled, _wait),
-    # If no Pod is ready, the Pod to be evicted is not serving either, so no rollout is needed yet.
+    # If no Pod is ready, the Pod to be evicted is not serving either, so no rollout is needed yet. A second
+    # Pod without a rollout is about to be removed by a scale-down.
     Row(
         Stage.NOT_SETTLED,
-        lambda v: not is_settled(v.deployment) or not v.deployment.ready,
+        lambda v: not is_settled(v.deployment) or not v.deployment.ready or v.deployment.total > 1,
         _wait_briefly,
     ),
     Row(Stage.ROLLS, lambda _: True, _start_rollout),

@@ -6,6 +6,7 @@ Users depend on these strings, and a test verifies that they do not change.
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import Final
 
 
 class Answer(StrEnum):
@@ -54,11 +55,23 @@ class Reason(StrEnum):
     KEPT_POD_CHANGING = "KeptPodChanging"
     LAST_REPLICA_TIMED_OUT = "LastReplicaTimedOut"
     LAST_REPLICA = "LastReplica"
-    # Failures of the webhook itself. These never block a drain.
+    # Failures of the webhook itself. These never begin or prolong a delay.
     MALFORMED_REVIEW = "MalformedReview"
     TRACKING_NOT_WRITTEN = "TrackingNotWritten"
     OUT_OF_TIME = "OutOfTime"
     INTERNAL_ERROR = "InternalError"
+
+
+FAILURES: Final = frozenset(
+    {
+        Reason.OWNER_NOT_READ,
+        Reason.REPLICAS_NOT_READ,
+        Reason.TRACKING_NOT_WRITTEN,
+        Reason.OUT_OF_TIME,
+        Reason.INTERNAL_ERROR,
+    }
+)
+"""The reasons that say nothing about the Pod. They allow an eviction unless its delay has already begun."""
 
 
 class Outcome(StrEnum):
@@ -95,6 +108,7 @@ class Stage(StrEnum):
     TIMED_OUT = "RolloutTimedOut"
     NO_SUCCESSOR_FIRST = "NoSuccessorFirst"
     # The sync waits.
+    SCALING_UP = "ScalingUp"
     ROLLING = "RolloutInProgress"
     NOT_SETTLED = "AnotherRolloutUnderWay"
     # The sync patches the Deployment, once for each request.

@@ -62,6 +62,16 @@ def find_obstacle(deployment: Deployment) -> Obstacle | None:
     return Obstacle.UNAVAILABLE if limits is None or limits.unavailable else None
 
 
+def expects_second_pod(deployment: Deployment) -> bool:
+    """Return whether the Deployment has a second Pod or is about to create one, without any new rollout."""
+    return deployment.total > 1 or deployment.replicas > 1
+
+
+def is_scaling_up_from_one(deployment: Deployment) -> bool:
+    """Return whether the Deployment wants several replicas, but has no second available Pod yet."""
+    return deployment.replicas > 1 and deployment.available <= 1
+
+
 def is_observed(deployment: Deployment) -> bool:
     """Return whether the Deployment controller has observed the current generation of the spec."""
     return deployment.observed_generation >= deployment.generation
@@ -75,7 +85,7 @@ def is_settled(deployment: Deployment) -> bool:
 def has_available_updated_pod(deployment: Deployment) -> bool:
     """Return whether the Deployment's status proves that a Pod with the current template is available."""
     # Such a Pod must exist if there are more available Pods than Pods with an older template.
-    return deployment.ready - deployment.ready_not_available > deployment.total - deployment.updated
+    return deployment.available > deployment.total - deployment.updated
 
 
 def is_complete(deployment: Deployment) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Final
 
 from hooks.drain import consequences, last_replica
@@ -16,9 +17,9 @@ from hooks.drain.consequences import Consequences, Verdict
 from hooks.drain.facts import Facts
 from hooks.drain.model import EvictionCase, Kind, Read, ReadFailure
 from hooks.drain.reasons import Answer, Reason
-from hooks.drain.tracking import State
+from hooks.drain.tracking import State, format_stamp
 
-__all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction"]
+__all__ = ["TABLE", "Row", "Verdict", "allow_after_failure", "decide_eviction", "keep_delaying"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +86,7 @@ TABLE: Final[tuple[Row, ...]] = (
     Row(_DEPLOYMENT, Reason.OWNER_GONE, _ALLOW, lambda f: f.deployment_is_gone),
     Row(_DEPLOYMENT, Reason.DEPLOYMENT_DELETING, _ALLOW, lambda f: f.deployment.deleting),
     Row(_DEPLOYMENT, Reason.OPTED_OUT, _ALLOW, lambda f: f.is_opted_out),
-    Row(_DEPLOYMENT, Reason.NOT_A_SINGLETON, _ALLOW, lambda f: f.deployment.replicas != 1),
+    Row(_DEPLOYMENT, Reason.NOT_A_SINGLETON, _ALLOW, lambda f: not f.is_singleton),
     Row(
         _DEPLOYMENT,
         Reason.TRACKING_UNREADABLE,
@@ -209,3 +210,13 @@ def allow_after_failure(reason: Reason, what: str) -> Verdict:
         reason,
         warnings=(f"{consequences.MESSAGE_PREFIX}: {what}. {consequences.NOT_PROTECTED}",),
     )
+
+
+def keep_delaying(failure: Verdict, until: datetime) -> Verdict:
+    """Return a denial to send instead of ``failure``, for a Pod whose delay lasts until the given time."""
+    cause = failure.warnings[0].removesuffix(consequences.NOT_PROTECTED)
+    message = (
+        f"{cause}The eviction stays delayed, and the wait times out at"
+        f" {format_stamp(until.replace(microsecond=0))}."
+    )
+    return Verdict(Answer.DENY, failure.reason, message, deployment=failure.deployment)

@@ -137,6 +137,7 @@ def deployment_from(shape: DeploymentShape) -> Deployment:
         generation=meta.get("generation") or 0,
         deleting=bool(meta.get("deletionTimestamp")),
         annotations=annotations,
+        owner=_describe_owner(_owners(meta.get("ownerReferences"))),
         replicas=1 if replicas is None else replicas,
         paused=bool(spec.get("paused")),
         strategy=_strategy(spec.get("strategy")),
@@ -200,6 +201,14 @@ def _owners(shapes: Iterable[OwnerReferenceShape] | None) -> tuple[Owner, ...]:
         )
         for shape in shapes or ()
     )
+
+
+def _describe_owner(owners: tuple[Owner, ...]) -> str:
+    """Return the kind and name of the controller, or else of the first owner, or ""."""
+    if not owners:
+        return ""
+    owner = next((each for each in owners if each.controller), owners[0])
+    return f"{owner.kind} {owner.name}"
 
 
 def _without_hash(template: TemplateShape) -> Mapping[str, object]:

@@ -15,7 +15,7 @@ from prometheus_client.registry import Collector
 from typing_extensions import override
 
 from hooks.drain.last_replica import DENIALS
-from hooks.drain.reasons import Answer, Outcome, Reason
+from hooks.drain.reasons import FAILURES, Answer, Outcome, Reason
 from hooks.drain.verdict import TABLE
 from hooks.telemetry import definitions
 from hooks.telemetry.families import new_counter, new_histogram
@@ -32,6 +32,7 @@ class EvictionMetrics(Collector):
         decisions |= {(Answer.DENY, reason) for reason in DENIALS}
         other_reasons = set(Reason) - {reason for _, reason in decisions}
         decisions |= {(Answer.ALLOW, reason) for reason in other_reasons}
+        decisions |= {(Answer.DENY, reason) for reason in FAILURES}
         self._responses = new_counter(definitions.EVICTIONS)
         # Every series starts at zero, because Prometheus would otherwise miss its first increase.
         for answer, reason in sorted(decisions):

@@ -209,10 +209,22 @@ def test_the_deadline_ends_a_run_of_conflicts(served: Served) -> None:
     assert served.called().count(PATCH) == 5
 
 
-def test_a_patch_that_fails_on_an_unchanged_deployment_is_repeated_once(served: Served) -> None:
+@pytest.mark.parametrize("status", [409, 422])
+def test_a_patch_that_conflicts_on_an_unchanged_deployment_is_repeated_too(
+    served: Served, status: int
+) -> None:
+    replies = [Reply(status, {})] * 3
+    served.server.rules.append(
+        lambda seen: replies.pop() if replies and seen.method == "PATCH" else None
+    )
+    assert (served.ask(LONG)["allowed"], reason_of(served)) == (False, ["RolloutRequested"])
+
+
+def test_a_patch_that_never_applies_is_repeated_slowly_and_given_up_in_time(served: Served) -> None:
     served.server.rules.append(lambda seen: Reply(422, {}) if seen.method == "PATCH" else None)
-    assert (served.ask(LONG)["allowed"], reason_of(served)) == (True, ["TrackingNotWritten"])
-    assert served.called().count(PATCH) == 2
+    served.clock.hold()
+    assert (served.ask(1.5)["allowed"], reason_of(served)) == (True, ["TrackingNotWritten"])
+    assert 2 <= served.called().count(PATCH) <= 7
 
 
 def test_a_defect_allows_and_is_logged(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
+from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.admission.eviction import EvictionReview
-from hooks.cluster.errors import Refused, Unavailable
+from hooks.cluster.errors import OutOfTime, Refused, Unavailable
 from hooks.settings import read_settings
 from tests.protocol.recorded import body
 from tests.support.live import DEPLOYMENT as DEPLOYMENTS
@@ -234,3 +236,45 @@ def test_what_is_forgotten_is_not_in_the_way() -> None:
     asked.become(deployment())
     asked.now += timedelta(hours=1, seconds=1)
     assert asked.ask()["allowed"] is False
+
+
+@pytest.mark.parametrize(
+    ("verb", "error"),
+    [
+        ("get pods", OutOfTime("late")),
+        ("get pods", KeyError("a defect")),
+        ("get replicasets", Unavailable("no answer")),
+        ("get deployments", Refused(403, "deployments is forbidden")),
+        ("get deployments", OutOfTime("late")),
+    ],
+)
+def test_a_failure_of_the_webhook_does_not_end_a_delay_before_its_timeout(
+    verb: str, error: Exception
+) -> None:
+    def fails(called: str, _name: str) -> None:
+        if called == verb:
+            raise error
+
+    asked = Asked()
+    assert asked.first_allowed(10, 100) is None
+    asked.live.fault = fails
+    # Outside the server, printing the traceback of a defect takes seconds.
+    with capture_logs():
+        answer = asked.ask()
+        assert asked.ask(dryRun=True)["allowed"] is True
+        assert asked.first_allowed(10) == 500
+    assert (answer["status"]["code"], "warnings" in answer) == (429, False)
+    assert answer["status"]["message"].endswith("times out at 2026-11-29T20:10:00Z.")
+
+
+def test_a_failure_to_list_the_replicas_does_not_release_the_last_one() -> None:
+    def fails(called: str, _name: str) -> None:
+        if called == "list pods":
+            raise Unavailable("no answer")
+
+    asked = Asked()
+    asked.hook.settings = replace(asked.hook.settings, protect_last_replica=True)
+    asked.become(deployment(spec__replicas=2))
+    assert asked.first_allowed(10, 100) is None
+    asked.live.fault = fails
+    assert asked.first_allowed(10) == 500

@@ -129,7 +129,7 @@ def test_every_outcome_of_a_rollout_is_listed() -> None:
 def test_every_reason_in_the_log_lines_about_rollouts_is_listed() -> None:
     listed = first_cells(subsection("Reasons in the log lines about rollouts"))
     # A sync in one of these stages neither starts nor ends a rollout, so it logs nothing.
-    silent = {drain.Stage.NOT_TRACKED, drain.Stage.NOT_SETTLED}
+    silent = {drain.Stage.NOT_TRACKED, drain.Stage.SCALING_UP, drain.Stage.NOT_SETTLED}
     assert sorted(listed) == sorted({*drain.Stage, *AnnotationCode} - {*drain.Reason} - silent)
 
 

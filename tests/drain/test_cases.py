@@ -321,16 +321,18 @@ def test_a_drain_within_a_second_of_a_restart_by_hand_is_a_rollout_all_the_same(
     assert pod not in cluster.pods
 
 
-def test_an_autoscaler_that_goes_to_two_and_back_ends_tracking() -> None:
+def test_an_autoscaler_that_goes_to_two_and_back_does_not_end_the_delay() -> None:
     cluster = Cluster()
     (old,) = cluster.pods
     ask(cluster, old)
     sync(cluster)
     cluster.specify(replicas=2)
-    assert ask_in_vain(cluster, old) is Reason.NOT_A_SINGLETON
-    assert sync(cluster) is Stage.NOT_A_SINGLETON
+    assert ask(cluster, old) is Reason.ROLLOUT_IN_PROGRESS
+    assert sync(cluster) is Stage.SCALING_UP
     cluster.specify(replicas=1)
-    assert ask_in_vain(cluster, old) is Reason.ALREADY_ROLLED
+    assert ask(cluster, old) is Reason.ROLLOUT_IN_PROGRESS
+    settle(cluster)
+    assert sync(cluster) is Stage.COMPLETED
 
 
 def test_a_rollout_of_somebody_else_is_adopted_and_waited_for() -> None:

@@ -242,6 +242,8 @@ def _no_deployment(it: Told) -> str:
         "opted out": "OptedOut",
         "scaled": "NotASingleton",
     }
+    if it.tracking == "live" and not it.ready.startswith("two"):
+        del out_of_scope["scaled"]
     return first(it.deployment, found | out_of_scope)
 
 
@@ -261,8 +263,10 @@ def _of_a_singleton(it: Told) -> str:
     was_asked = "asked" in it.memory and not it.is_replaced
     if not is_tracked and (was_asked or it.last == "this Pod"):
         return "AlreadyRolled"
-    if it.obstacle != "none" or it.volume:
-        return "VolumeNotShared" if it.obstacle == "none" else "NoSuccessorFirst"
+    is_under_way = is_tracked and (it.ready.startswith("two") or "scaled" in it.deployment)
+    is_obstructed = it.obstacle != "none" and not is_under_way
+    if is_obstructed or it.volume:
+        return "NoSuccessorFirst" if is_obstructed else "VolumeNotShared"
     begins = "RolloutAdopted" if it.is_replaced else "RolloutRequested"
     waits = "RolloutInProgress" if is_tracked else begins
     return "RolloutTimedOut" if is_over else waits

@@ -159,7 +159,7 @@ def test_the_timeout_clears_and_warns(deployment: Deployment) -> None:
     assert at(deployment, AT_THE_END) == expected
 
 
-@pytest.mark.parametrize("deployment", [TRACKED, ROLLING])
+@pytest.mark.parametrize("deployment", [TRACKED, replace(ROLLING, total=1, updated=0)])
 def test_a_rollout_that_cannot_bring_a_successor_first_is_given_up(deployment: Deployment) -> None:
     stuck = replace(deployment, strategy=Strategy(max_surge=0, max_unavailable=1))
     note = (
@@ -183,7 +183,7 @@ def test_what_is_out_of_scope_is_cleared_silently() -> None:
         deleting = replace(deployment, deleting=True)
         assert at(deleting) == cleared(Stage.DELETING, Outcome.DELETED, withdrawn=withdrawn)
         for replicas in (0, 2):
-            scaled = replace(deployment, replicas=replicas)
+            scaled = replace(deployment, replicas=replicas, ready=2)
             assert at(scaled) == cleared(Stage.NOT_A_SINGLETON, Outcome.SCALED, withdrawn=withdrawn)
         terms = replace(TERMS, enabled_annotation="drain")
         assert next_step(deployment, terms) == cleared(
@@ -231,7 +231,7 @@ def test_the_live_deployment_has_the_last_word_on_a_patch() -> None:
 
 
 def test_the_live_deployment_has_the_last_word_on_an_end() -> None:
-    for live in (ROLLED, replace(TRACKED, replicas=2), replace(TRACKED, deleting=True)):
+    for live in (ROLLED, replace(TRACKED, replicas=0), replace(TRACKED, deleting=True)):
         assert next_step(live, TERMS).clear
         assert confirm_step(live, TERMS) == next_step(live, TERMS)
     odd = replace(ROLLING, rollout_timeout=timedelta(0))

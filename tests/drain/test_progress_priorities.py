@@ -64,14 +64,24 @@ def told(
         return "NotTracked"
     if value in {"unusable", "ahead"}:
         return "TrackingUnreadable"
-    words = zip(excused, ("DeploymentDeleting", "OptedOut", "NotASingleton"), strict=True)
+    deleting, out, scaled = excused
+    has_two_available = scaled and counts in {"whole", "two"}
+    words = (
+        (deleting, "DeploymentDeleting"),
+        (out, "OptedOut"),
+        (has_two_available, "NotASingleton"),
+    )
     over = "RolloutTimedOut" if value == "over" else ""
     if rolled and counts == "whole":
         over = "RolloutCompleted"
     begins = "RolloutStarted" if counts == "whole" else "AnotherRolloutUnderWay"
     waits = "RolloutInProgress" if rolled else begins
     out_of_scope = next((word for holds, word in words if holds), "")
-    return out_of_scope or over or ("NoSuccessorFirst" if paused else waits)
+    if scaled:
+        waits = "ScalingUp"
+    elif paused and counts != "two":
+        waits = "NoSuccessorFirst"
+    return out_of_scope or over or waits
 
 
 CASES: Final = tuple(cases())
@@ -122,6 +132,7 @@ def test_a_table_without_a_row_gives_itself_away(at: int, monkeypatch: pytest.Mo
 EXCLUSIVE: Final = {
     # Two neighbours that no Deployment can match both: their order says nothing.
     (Stage.NOT_TRACKED, Stage.TRACKING_UNREADABLE),
+    (Stage.NO_SUCCESSOR_FIRST, Stage.SCALING_UP),
 }
 
 

@@ -191,6 +191,10 @@ class Drains(RuleBasedStateMachine):
 
     def _is_allowed(self, asked: Asked, verdict: Verdict) -> None:
         excused = verdict.reason in ESCAPES
+        if verdict.reason is Reason.NOT_A_SINGLETON and not self.lags:
+            since = asked.deployment.restarted_at
+            is_delayed = isinstance(since, datetime) and abs(asked.case.terms.now - since) < ROUND
+            assert asked.deployment.ready > 1 or not is_delayed, "a scale-up ended a delay"
         if verdict.reason is Reason.SUCCESSOR_READY:
             there = asked.deployment
             # While a rollout of somebody else isn't tracked, no successor is protected.

@@ -50,6 +50,7 @@ STAGES = [
     "RolloutCompleted",
     "RolloutTimedOut",
     "NoSuccessorFirst",
+    "ScalingUp",
     "RolloutInProgress",
     "AnotherRolloutUnderWay",
     "RolloutStarted",

@@ -98,6 +98,7 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
             message=f"{WHO}The webhook failed to get Pod shop/web-1-a (no answer within 1 s). Retry the"
             " eviction.",
             counts=True,
+            until=NOW + TIMEOUT,
         ),
     ),
     (
@@ -178,6 +179,7 @@ ADOPTS = Verdict(
     ),
     deployment=WEB,
     counts=True,
+    until=NOW + TIMEOUT,
 )
 OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
     (
@@ -191,7 +193,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
         replace(tracked(), terms=replace(TERMS, enabled_annotation="drain")),
         allowed(Reason.OPTED_OUT, about=WEB),
     ),
-    ("two replicas", tracked(replicas=2), allowed(Reason.NOT_A_SINGLETON, about=WEB)),
+    ("two replicas", tracked(replicas=2, ready=2), allowed(Reason.NOT_A_SINGLETON, about=WEB)),
     ("no replicas", tracked(replicas=0), allowed(Reason.NOT_A_SINGLETON, about=WEB)),
     (
         "timed out",
@@ -214,6 +216,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
             f" The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
+            until=NOW + TIMEOUT,
         ),
     ),
     (
@@ -281,6 +284,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
             f"The wait for a new Pod of Deployment shop/web began at {STAMP} and times out at {UNTIL}.",
             deployment=WEB,
             counts=True,
+            until=NOW + TIMEOUT,
         ),
     ),
     (
@@ -322,6 +326,7 @@ OF_THE_DEPLOYMENT: list[tuple[str, EvictionCase, Verdict]] = [
             ),
             deployment=WEB,
             counts=True,
+            until=NOW + TIMEOUT,
         ),
     ),
 ]

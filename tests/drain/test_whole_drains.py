@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import math
 from datetime import timedelta
@@ -57,6 +58,9 @@ class Drain:
         meta = self.deployment["metadata"]
         marks = meta["annotations"] | json.loads(answer).get("annotations", {})
         meta["annotations"] = {key: text for key, text in marks.items() if text is not None}
+
+    def observe(self) -> None:
+        self.deployment["status"]["observedGeneration"] = self.deployment["metadata"]["generation"]
 
     def told(self) -> list[str]:
         return [event["reason"] for event in self.live.events.values()]
@@ -158,7 +162,7 @@ def test_a_pod_is_protected_whose_node_can_not_be_read(verb: str) -> None:
 
 @pytest.mark.parametrize("minutes", [0, 20])
 @pytest.mark.parametrize(
-    "change", [{"replicas": 2}, {"paused": True}, {"strategy": {"type": "Recreate"}}]
+    "change", [{"replicas": 0}, {"paused": True}, {"strategy": {"type": "Recreate"}}]
 )
 def test_a_request_that_ended_before_it_rolled_is_not_held_against_the_pod(
     change: Json, minutes: int
@@ -195,3 +199,64 @@ def test_a_rollout_was_taken_back_also_when_the_old_pod_is_evicted_already() -> 
     drain = Drain(deployment(ROLLED), evicted(metadata__deletionTimestamp=TRACKED))
     drain.sync()
     assert drain.told() == [names.DRAIN_REVERTED]
+
+
+@pytest.mark.parametrize("has_rolled", [False, True])
+@pytest.mark.parametrize("replicas", [2, 8])
+def test_a_delay_lasts_through_a_scale_up_until_another_pod_is_available(
+    replicas: int, *, has_rolled: bool
+) -> None:
+    drain = Drain(deployment(spec__strategy={}, spec__minReadySeconds=60), evicted())
+    assert not drain.allows()
+    if has_rolled:
+        drain.observe()
+        drain.sync()
+    template = copy.deepcopy(drain.deployment["spec"]["template"])
+    assert ("annotations" in template["metadata"]) is has_rolled
+    drain.deployment["spec"]["replicas"] = replicas
+    for ready in (1, 2):
+        drain.deployment["status"] |= {
+            "replicas": replicas,
+            "updatedReplicas": replicas,
+            "readyReplicas": ready,
+            "availableReplicas": 1,
+            "unavailableReplicas": replicas - 1,
+        }
+        drain.observe()
+        drain.sync()
+        assert not drain.allows()
+    assert drain.deployment["spec"]["template"] == template
+    drain.deployment["status"]["availableReplicas"] = 2
+    assert drain.allows()
+    drain.sync()
+    assert names.DRAIN_RESTARTED_AT not in drain.deployment["metadata"]["annotations"]
+    assert drain.told() == [names.DRAIN_TRIGGERED]
+
+
+@pytest.mark.parametrize("change", [{"replicas": 2}, {"paused": True}])
+def test_a_delay_whose_second_pod_never_gets_ready_ends_at_its_timeout(change: Json) -> None:
+    drain = Drain(rolling(ROLLED), evicted())
+    drain.deployment["spec"] |= change
+    drain.sync()
+    assert not drain.allows()
+    drain.now += SETTINGS.rollout_timeout
+    assert drain.allows()
+    drain.sync()
+    assert (drain.allows(), drain.told()) == (True, [names.DRAIN_TIMEOUT])
+
+
+def test_the_event_of_an_undone_restart_names_the_owner_of_the_deployment() -> None:
+    owner = {"apiVersion": "grafana.integreatly.org/v1beta1", "kind": "Grafana", "name": "main"}
+    owners = [owner | {"uid": "grafana-1"}]
+    drain = Drain(deployment(metadata__ownerReferences=owners), evicted())
+    assert not drain.allows()
+    drain.observe()
+    drain.sync()
+    annotations = drain.deployment["spec"]["template"]["metadata"].pop("annotations")
+    assert names.POD_TEMPLATE_RESTARTED_AT in annotations
+    drain.observe()
+    drain.sync()
+    assert drain.told() == [names.DRAIN_TRIGGERED, names.DRAIN_REVERTED]
+    note = list(drain.live.events.values())[-1]["note"]
+    assert "Grafana main, which owns the Deployment" in note
+    assert "GitOps" not in note

@@ -37,7 +37,7 @@ def test_every_stage_and_every_end_is_seen() -> None:
     lines = [line for fixture in every(DEPLOYMENT) for line in fixture.expected["log"]]
     assert {line["outcome"] for line in lines if "outcome" in line} == set(Outcome)
     told = {line["reason"] for line in lines}
-    quiet = {"NotTracked", "RolloutInProgress", "AnotherRolloutUnderWay"}
+    quiet = {"NotTracked", "ScalingUp", "RolloutInProgress", "AnotherRolloutUnderWay"}
     assert {row.stage.value for row in TABLE} <= told | quiet
 
 

@@ -208,17 +208,17 @@ def test_what_kubectl_rollout_undo_brings_back_is_removed_and_nothing_else(
     assert shown(course.syncs[0]).items() >= COMPLETED.items()
 
 
-def test_an_hpa_that_scales_up_ends_it_and_back_again_begins_nothing_for_that_pod() -> None:
+def test_an_hpa_that_scales_up_and_back_neither_ends_the_delay_nor_restarts_again() -> None:
     course = Course()
     assert not course.is_allowed()
     course.sync()
     course.surge()
     course.change("spec.replicas", 2)
-    assert course.is_allowed()
+    assert not course.is_allowed()
     course.sync()
-    assert course.mark(names.DRAIN_RESTARTED_AT) is None
+    assert course.mark(names.DRAIN_RESTARTED_AT) is not None
     course.change("spec.replicas", 1)
-    assert course.is_allowed()
+    assert not course.is_allowed()
     assert course.restarts() == 1
 
 

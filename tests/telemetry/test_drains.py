@@ -32,7 +32,16 @@ def test_each_answer_is_counted_by_its_reason_and_begins_with_zero() -> None:
     before = series(evictions, "gracefuldrain_evictions_total")
     denials = {"PodNotRead", "IsSuccessor", "RolloutInProgress", "RolloutAdopted",
                "RolloutRequested", "LastReplica", "KeptPodChanging"}  # fmt: skip
+    failures = {
+        "OwnerNotRead",
+        "ReplicasNotRead",
+        "TrackingNotWritten",
+        "OutOfTime",
+        "InternalError",
+    }
     assert before == {
+        # A failure denies an eviction whose delay has begun.
+        **{("deny", reason): 0 for reason in failures},
         # Those of a Pod that can't be read are let through after a while.
         ("allow", "PodNotRead"): 0,
         **{("deny" if reason in denials else "allow", reason.value): 0 for reason in Reason},

@@ -82,13 +82,16 @@ def gitops_reverts_the_restart(scene: Scene) -> None:
 
 
 def an_autoscaler_scales_up_and_back(scene: Scene) -> None:
-    """With two replicas a budget's work is a budget's; with one again the Pod is protected again."""
+    """The delay lasts until another Pod is available. With one replica again, the Pod is protected again."""
     scene.nodes(2)
     pod = scene.singleton(again=NEVER)
     assert scene.evict(pod).status == DENIED
     scene.restarted()
     scene.change({"spec": {"replicas": 2}})
-    assert scene.evict(pod).status == ADMITTED
+    scene.wait_for("it is scaled up", lambda one: one.deployment["status"]["replicas"] > 2)
+    time.sleep(SETTLING)
+    assert scene.evict(pod).status == DENIED
+    assert None not in scene.told().tracked()
     scene.start_pods_until("both replicas are new", lambda one: _is_whole(one.deployment, 2))
     told = scene.cleared()
     assert len(told.restarts()) == 1
