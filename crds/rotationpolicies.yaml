@@ -589,7 +589,7 @@ spec:
                       description: >-
                         noderotation stops rotating a NodePool after this many failed rotations without a
                         success. A rotation fails if a node with an untested image or template turns NotReady
-                        or breaks a Pod, or if rotations break two unrelated workloads. The default is 1.
+                        or breaks a Pod, or if two moved workloads fail on new nodes. The default is 1.
                       type: integer
                       minimum: 1
                       maximum: 100

@@ -116,6 +116,9 @@ both ended. Until then, the successor stays protected.
 LAST_VERIFIED: Final = PREFIX + "last-verified"
 """A verified rotation whose successor is watched for turning NotReady until ``recoveryTimeout`` (JSON)."""
 
+WATCHED: Final = PREFIX + "watched"
+"""A few earlier rotations, whose moved Pods are examined again before each start and each delete (JSON)."""
+
 VERIFICATION_FAILED: Final = PREFIX + "verification-failed"
 """The number of consecutive rotations that failed verification, with details of the last one (JSON).
 
@@ -285,6 +288,8 @@ OS_LABEL: Final = "kubernetes.io/os"
 INSTANCE_TYPE_LABEL: Final = "node.kubernetes.io/instance-type"
 CAPACITY_TYPE_LABEL: Final = "karpenter.sh/capacity-type"
 APP_LABEL: Final = "app"
+METACONTROLLER_APP_NAMES: Final = ("metacontroller", "metacontroller-helm")
+"""The values of ``app.kubernetes.io/name`` in Metacontroller's manifests and in its Helm chart."""
 APP_NAME_LABEL: Final = "app.kubernetes.io/name"
 APP_INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 POD_TEMPLATE_HASH_LABEL: Final = "pod-template-hash"

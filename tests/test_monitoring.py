@@ -134,6 +134,7 @@ def test_how_grave_each_alert_is() -> None:
         "NodeRotationRetries": {"severity": "warning"},
         "NodeRotationForcefulFallback": {"severity": "info"},
         "NodeRotationPolicyConflict": {"severity": "warning"},
+        "NodeRotationUnattended": {"severity": "critical"},
         "NodeRotationNoPass": {"severity": "warning"},
         "GracefulDrainTimeout": {"severity": "warning"},
         "GracefulDrainCertificateEnds": {"severity": "warning"},

@@ -43,6 +43,7 @@ RECORDED = {
     "nodepool_outcome:noderotation_completed:increase1h": ("nodepool", "outcome"),
     "nodepool:noderotation_nothing_to_do:timestamp": ("nodepool",),
     "nodepool:noderotation_getting_on:timestamp": ("nodepool",),
+    "nodepool:noderotation_running:last": ("nodepool",),
 }
 VALUES = {
     "outcome": {SUCCESS, FAILURE, EXPIRED, *Outcome},

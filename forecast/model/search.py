@@ -24,6 +24,7 @@ from hooks.rotation.checks.start import (
     candidate_blocker,
     claim_blocker,
 )
+from hooks.rotation.health.moved_pods import Failure
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -34,8 +35,9 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Move
 from hooks.rotation.policy.due import fallback_applies, mode_for
 from hooks.rotation.policy.last_chance import Queued
+from hooks.rotation.selection.choice import choose
 from hooks.rotation.selection.order import unhurried_claims, widest_workloads_first
-from hooks.rotation.selection.search import Examined, Ignore, Search, Selection, choose
+from hooks.rotation.selection.search import Examined, Ignore, Search, Selection
 from hooks.rotation.successor.nodepool_limits import (
     exceeded_limits,
     instance_capacity,
@@ -65,7 +67,11 @@ class SimulatedSearch:
 
     def choose(self, queue: Iterable[SimulatedNode]) -> tuple[Selection, StartBlocker | None]:
         """Return the selection, and the reason why the selected node can get no successor, if any."""
-        return choose(lambda ignore: _Search(self).select(queue, ignore), self.capacity_blocker)
+        return choose(
+            lambda ignore: _Search(self).select(queue, ignore),
+            self.capacity_blocker,
+            self.candidate,
+        )
 
     def capacity_blocker(self, claim: Claim) -> StartBlocker | None:
         """Return why no new node can be provisioned to replace ``claim``, or None."""
@@ -187,6 +193,15 @@ class _Candidate(Candidate):
     @override
     def hazards(self) -> list[Hazard]:
         return self.predictor.at(self.life, self.situation.now)
+
+    @override
+    def moved_pods_blocker(self) -> StartBlocker | None:
+        return self.canaries.moved_pods_blocker(self.situation.now)
+
+    @override
+    def failing_moved_pods(self) -> list[Failure]:
+        """Return no failure, because the forecast assumes that the Pods recover."""
+        return []
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:

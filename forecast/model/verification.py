@@ -14,8 +14,10 @@ from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.failing_pods import blocker_of_any_drain
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
@@ -55,6 +57,8 @@ class Evidence:
     proven: datetime | None = None
     """When the revision was or will be proven, or None if none of its nodes runs a workload."""
     pending: tuple[PendingVerification, ...] = ()
+    moved_pods_blocker: StartBlocker | None = None
+    """Why the Pods that earlier rotations moved allow no drain, or None if they do."""
 
     def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
         """Return the evidence, given that the NodePool's starting nodes will be Ready at ``ready_at``.
@@ -81,7 +85,10 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
         proven = min(filter(None, (proven, at)), default=None)
         if proven is not None and proven <= obs.now:
             break
-    return Evidence(revision, proven, pending_verifications(fleet, obs, policy))
+    pending = pending_verifications(fleet, obs, policy)
+    return Evidence(
+        revision, proven, pending, blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
+    )
 
 
 def pending_verifications(
@@ -126,9 +133,17 @@ class CanaryPredictor:
         self._revision = evidence.revision
         self._proven = evidence.proven
         self._has_failed = obs.pool.is_under_suspicion
+        self._moved_pods_blocker = evidence.moved_pods_blocker
         for verification in evidence.pending:
             if verification.move.canary:
                 self._prove(verification.until)
+
+    def moved_pods_blocker(self, now: datetime) -> StartBlocker | None:
+        """Return the snapshot's reason to wait for Pods that earlier rotations moved, until it ends."""
+        blocker = self._moved_pods_blocker
+        if blocker is None or blocker.until is None or blocker.until <= now:
+            return None
+        return blocker
 
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""

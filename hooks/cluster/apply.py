@@ -45,7 +45,7 @@ from hooks.rotation.model.writes import (
     UnprotectNode,
     Write,
 )
-from hooks.rotation.state.closed_nodes import close_change, reopen_change
+from hooks.rotation.state.closed_nodes import close_change, close_faulty_change, reopen_change
 from hooks.rotation.state.node_marks import (
     PROTECTIONS,
     NodeChange,
@@ -184,6 +184,9 @@ class Applier:
 
     def _close_or_reopen_node(self, write: CloseNode | ReopenNode) -> None:
         # A Node that keeps conflicting is left to the next sync, so that no rotation waits for it.
+        if isinstance(write, CloseNode) and write.faulty:
+            self._patch_node(write.node, lambda node: close_faulty_change(node, write.now))
+            return
         if isinstance(write, CloseNode):
             self._patch_node(
                 write.node, lambda node: close_change(node, write.now, protect=write.protect)

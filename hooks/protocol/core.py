@@ -21,6 +21,7 @@ from hooks.protocol.common_fields import (
     parse_taints,
     transition_time,
 )
+from hooks.protocol.container_states import last_crash, waiting_reason
 from hooks.protocol.core_shapes import (
     ContainerShape,
     DaemonSetShape,
@@ -222,7 +223,9 @@ def pod_from(shape: PodShape) -> Pod:
         foreign_controller=owner.get("apiVersion") not in _BUILTIN_API_VERSIONS,
         assigned_at_creation=_was_assigned_at_creation(shape),
         restarts=sum(each.get("restartCount") or 0 for each in states),
-        problem=_waiting_reason(states),
+        last_crash=last_crash(states, meta.get("creationTimestamp")),
+        rollout_restart=parse_timestamp(annotations.get("rollout_restart")),
+        problem=waiting_reason(states),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)
@@ -242,14 +245,6 @@ def pod_from(shape: PodShape) -> Pod:
             for entry in status.get("conditions") or ()
         ),
     )
-
-
-def _waiting_reason(states: Iterable[ResourceStatus]) -> str:
-    """Return the reason and the message of the first container that is waiting, or ""."""
-    for state in states:
-        if waiting := (state.get("state") or {}).get("waiting"):
-            return ": ".join(filter(None, (waiting.get("reason"), waiting.get("message"))))
-    return ""
 
 
 def _was_assigned_at_creation(shape: PodShape) -> bool:

@@ -30,6 +30,7 @@ class KnownAnnotations(TypedDict, total=False):
     cordoned: Annotated[str, Field(alias=names.CORDONED)]
     deregistered_at: Annotated[str, Field(alias=names.DEREGISTERED_AT)]
     closed_at: Annotated[str, Field(alias=names.CLOSED_AT)]
+    rollout_restart: Annotated[str, Field(alias=names.POD_TEMPLATE_RESTARTED_AT)]
     mirror: Annotated[str, Field(alias=names.MIRROR_ANNOTATION)]
     daemon: Annotated[str, Field(alias=names.DAEMON_POD_ANNOTATION)]
 
@@ -120,11 +121,21 @@ class Waiting(TypedDict, total=False):
     message: str | None
 
 
+class ContainerRun(TypedDict, total=False):
+    """One run of a container. Only a run that has terminated has more than its start."""
+
+    startedAt: str | None
+    finishedAt: str | None
+    reason: str | None
+    exitCode: StrictInt | None
+
+
 class ContainerState(TypedDict, total=False):
-    """The ``state`` in a container's status."""
+    """The ``state`` or the ``lastState`` in a container's status."""
 
     waiting: Waiting | None
-    running: object
+    running: ContainerRun | None
+    terminated: ContainerRun | None
 
 
 class ResourceStatus(TypedDict, total=False):
@@ -133,6 +144,7 @@ class ResourceStatus(TypedDict, total=False):
     name: str | None
     restartCount: StrictInt | None
     state: ContainerState | None
+    lastState: ContainerState | None
     allocatedResources: Quantities | None
     resources: ResourcesShape | None
 

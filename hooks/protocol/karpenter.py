@@ -51,6 +51,7 @@ from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import (
     NO_SHORTAGES,
     NOTHING_UNRECOVERED,
+    NOTHING_WATCHED,
     DriftProbe,
     Failures,
     HealthUnknown,
@@ -58,6 +59,7 @@ from hooks.rotation.model.records import (
     Revision,
     Shortages,
     Unrecovered,
+    Watch,
 )
 from hooks.rotation.model.selectors import Requirement
 
@@ -82,6 +84,7 @@ _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimSt
 _RECORDS: Final[Mapping[str, Any]] = {
     **{lane_key(lane, names.VERIFYING): Move for lane in range(1, MAX_LANES + 1)},
     names.LAST_VERIFIED: Move,
+    names.WATCHED: Watch,
     names.VERIFICATION_FAILED: Failures,
     names.UNRECOVERED: Unrecovered,
     names.DRIFT_PROBE: DriftProbe,
@@ -242,6 +245,7 @@ def pool_from(shape: PoolShape) -> Pool:
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
         last_verified=valid_record(Move, annotations.get("last_verified")),
+        watch=valid_record(Watch, annotations.get("watch")) or NOTHING_WATCHED,
         failures=valid_record(Failures, annotations.get("failures")),
         unrecovered=valid_record(Unrecovered, annotations.get("unrecovered"))
         or NOTHING_UNRECOVERED,

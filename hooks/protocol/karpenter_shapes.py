@@ -56,6 +56,7 @@ class PoolAnnotations(TypedDict, total=False):
     awaited: Annotated[str, Field(alias=names.AWAITED)]
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
     last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]
+    watch: Annotated[str, Field(alias=names.WATCHED)]
     failures: Annotated[str, Field(alias=names.VERIFICATION_FAILED)]
     shortages: Annotated[str, Field(alias=names.SHORTAGES)]
     health_unknown: Annotated[str, Field(alias=names.HEALTH_UNKNOWN)]

@@ -23,10 +23,11 @@ from hooks.rotation.model.records import (
     Move,
     Shortages,
     Unrecovered,
+    Watch,
 )
 
 Record = TypeVar(
-    "Record", Move, Failures, Unrecovered, Shortages, DriftProbe, PullRecord, HealthUnknown
+    "Record", Move, Watch, Failures, Unrecovered, Shortages, DriftProbe, PullRecord, HealthUnknown
 )
 
 STORED_YEARS: Final = range(1970, 9000)

@@ -40,6 +40,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.steps import drain, finish, rollback, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
+from hooks.rotation.steps.faulty_nodes import close_faulty_nodes
 from hooks.rotation.steps.registration import record_registration
 from hooks.rotation.steps.setbacks import record_setbacks
 from hooks.rotation.steps.start import begin, give_way
@@ -359,7 +360,9 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     orphans = view.strays
     invalid = report_invalid_annotations(obs)
     short_lead = claims_with_short_lead(view)
-    upkeep = _upkeep(view, decision) + review_closed_nodes(view, decision)
+    upkeep = (
+        _upkeep(view, decision) + review_closed_nodes(view, decision) + close_faulty_nodes(view)
+    )
     return replace(
         decision,
         annotations=pool_changes | _merge_annotations(decision, upkeep),
@@ -389,13 +392,13 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
     if view.pool.deleting:
         return Upkeep()
     review = review_rotations(view, decision)
+    verified = review.upkeep + record_setbacks(view, decision, review)
     return (
-        review.upkeep
-        + record_setbacks(view, decision, review)
+        verified
         + review_drift_probe(view)
         + record_registration(view.obs)
         + report_missed_windows(view)
-        + publish_health_unknown(view.obs, decision, review.upkeep)
+        + publish_health_unknown(view.obs, decision, verified)
     )
 
 

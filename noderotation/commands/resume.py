@@ -19,6 +19,7 @@ from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.lane import lane_key
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import Failures
@@ -110,6 +111,9 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
             f"A drift loop was found. NodeClaim {probe.claim} drifted right after its creation, "
             f"and so did its replacement {probe.looping}."
         )
+    if pool.watch.failing:
+        claims = format_name_list(pool.watch.failing)
+        causes[names.WATCHED] = f"Pods that were moved from NodeClaim {claims} were failing."
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
     pending = {

@@ -25,7 +25,9 @@ _WEBHOOKS: Final = Resource(
     "/apis/admissionregistration.k8s.io/v1", "validatingwebhookconfigurations"
 )
 _BINDINGS: Final = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterrolebindings")
-_METACONTROLLER_LABELS: Final = f"{names.APP_NAME_LABEL} in (metacontroller,metacontroller-helm)"
+_METACONTROLLER_LABELS: Final = (
+    f"{names.APP_NAME_LABEL} in ({','.join(names.METACONTROLLER_APP_NAMES)})"
+)
 _METACONTROLLER_BINDING: Final = "noderotation-metacontroller"
 _MAX_METACONTROLLERS: Final = 5
 

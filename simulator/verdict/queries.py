@@ -45,6 +45,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}health-unknown",
         VERIFYING,
         LAST_VERIFIED,
+        f"{PREFIX}watched",
         VERIFICATION_FAILED,
         UNRECOVERED,
         f"{PREFIX}drift-probe",

@@ -91,7 +91,7 @@ def test_a_halt_ends_when_the_workload_runs_again(stored: Cluster) -> None:
     course = _with_failing_pods(stored)
     assert _sync(course, 2) == ["RotationHalted"]
     course.around.pods_start = True
-    assert _sync(course, 4)[1:] == ["RotationResumed", "RotationStarted"]
+    assert _sync(course, 4)[1:] == ["RotationResumed", "NodeReopened", "RotationStarted"]
 
 
 @every_halt
@@ -113,7 +113,7 @@ def test_each_template_edit_gets_one_trial_until_the_workload_runs(stored: Clust
         assert _sync(course, 20, seconds_apart=10) == expected
         assert course.cluster.objects[CLAIM].keys() == {latest, "other", "young"}
     course.around.pods_start = True
-    assert _sync(course, 4) == [*expected, "RotationResumed", "RotationStarted"]
+    assert _sync(course, 4) == [*expected, "RotationResumed", "NodeReopened", "RotationStarted"]
 
 
 @every_halt

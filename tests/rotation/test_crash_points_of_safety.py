@@ -27,6 +27,7 @@ RECORDS = (
     names.MOVING,
     names.VERIFYING,
     names.LAST_VERIFIED,
+    names.WATCHED,
     names.VERIFICATION_FAILED,
     names.UNRECOVERED,
     names.DRIFT_PROBE,
@@ -38,6 +39,8 @@ PROGRESS = (
     "waiting",
     "node_failed",
     "trial",
+    "failing",
+    "faulty",
     "ended",
     "looping",
 )
@@ -70,7 +73,7 @@ def syncs_to_strike() -> dict[Journey, list[Passed]]:
             step, was, now = passed.decision.step, safety_state(passed.before), safety_state(after)
             kinds = tuple(point.kind for point in passed.points)
             reason = passed.decision.reason if was == now else None
-            what = (step, reason, "verification-failed trial" in was, kinds, was ^ now)
+            what = (step, reason, any("trial" in each for each in was), kinds, was ^ now)
             skips = reason in HAZARD_REASONS
             matters = was != now or skips or (bool(was) and step not in WAITING)
             if kinds and (EVERY or (matters and what not in seen)):
@@ -104,9 +107,12 @@ def test_faults_strike_in_every_state_of_every_record() -> None:
         "verifying workloads canary recovered",
         "verifying",
         "last-verified",
+        "watched",
+        "watched failing",
+        "verification-failed faulty",
         "verification-failed",
         "verification-failed node_failed",
-        "verification-failed trial",
+        "verification-failed trial faulty",
         "verifying workloads waiting",
         "waiting",
         "unrecovered",

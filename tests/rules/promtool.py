@@ -153,6 +153,13 @@ class Story:
         # A series that first appears during these minutes starts at zero.
         self._append(dict.fromkeys(after, 0.0) | before, before | after, count)
 
+    def without_syncs(self, count: int) -> None:
+        """Add ``count`` minutes in which the replicas are scraped, but Metacontroller calls none of them."""
+        for _ in range(count):
+            self._clock.now += 60
+            scraped = self._scrape()
+            self._append(scraped, scraped, 1)
+
     def outage(self, count: int) -> None:
         """Add ``count`` minutes in which the scrapes fail but the syncs continue."""
         for values in self._values.values():

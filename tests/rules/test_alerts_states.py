@@ -148,6 +148,46 @@ def test_calls_that_all_fail_are_told(tmp_path: Path) -> None:
     judged(tmp_path, story, {29: [], 45: [], 60: [NO_PASS]})
 
 
+UNATTENDED = Fired(
+    "NodeRotationUnattended",
+    "noderotation stopped working during a rotation in NodePool api.",
+    "A node of NodePool api was being rotated when noderotation's server stopped reconciling"
+    " NodePools, or when Prometheus stopped scraping it. Nothing checks whether the evicted workloads"
+    " recover. First check whether Pods fail on the new node: `kubectl get pods -A -o wide`.",
+)
+
+
+@pytest.mark.parametrize("dead", ["the hook server", "Metacontroller"])
+@pytest.mark.parametrize(
+    ("figures", "pages"),
+    [
+        (replace(AT_REST, in_progress=1), True),
+        (replace(AT_REST, verifying=1), True),
+        (replace(AT_REST, in_progress=1, waiting_drains=1), False),
+    ],
+)
+def test_syncs_that_stop_during_a_rotation_page(
+    tmp_path: Path, dead: str, figures: PoolGauges, pages: bool
+) -> None:
+    story, *_ = begun(figures)
+    if dead == "the hook server":
+        story.replicas.clear()
+        story.minutes(3 * HOUR)
+    else:
+        story.without_syncs(3 * HOUR)
+    page = [UNATTENDED] * pages
+    judged(tmp_path, story, {29: [], 34: [], 42: page, 200: [*page, NO_PASS]})
+
+
+def test_syncs_that_stop_after_a_rotation_do_not_page(tmp_path: Path) -> None:
+    story, *_ = begun(replace(AT_REST, in_progress=1), minutes=28)
+    shown(story, AT_REST)
+    story.minutes(2)
+    story.replicas.clear()
+    story.minutes(HOUR)
+    judged(tmp_path, story, {45: [], 60: [NO_PASS]})
+
+
 def test_one_replica_of_two_is_enough(tmp_path: Path) -> None:
     story, *_ = begun()
     story.replicas.pop()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from simulator.cluster.controllers import kubelets
+from datetime import datetime, timedelta
+
+from simulator.cluster.controllers import kubelets, podstatus
 from simulator.verdict.queries import is_ready
 from tests.scenarios.manifests import NAMESPACE, READY_AFTER
 from tests.scenarios.stage import Object
@@ -38,6 +40,15 @@ def fail_pod(world: World, name: str) -> None:
     pod = world.api.patch("Pod", name, {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
     world.api.patch("Pod", name, not_ready(pod), NAMESPACE, "status")
     assert not is_ready(world.api.get("Pod", name, NAMESPACE))
+
+
+def crash_pod(world: World, name: str, ran: timedelta, now: datetime) -> None:
+    """Put a Pod into a crash loop, in which its container was last OOM-killed after running for ``ran``."""
+    pod = world.api.patch("Pod", name, {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
+    podstatus.restarted(pod, now - ran, is_ready=True)
+    podstatus.restarted(pod, now - ran, is_ready=True)
+    podstatus.oom_killed(pod, now)
+    world.api.patch("Pod", name, {"status": pod["status"]}, NAMESPACE, "status")
 
 
 def not_ready(thing: Object) -> Object:

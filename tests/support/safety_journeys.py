@@ -28,7 +28,7 @@ from tests.support.happenings import (
     wait,
 )
 from tests.support.journeys import NO_DELETE
-from tests.support.live import CLAIM, NODE
+from tests.support.live import CLAIM, NODE, POD
 from tests.support.mishaps import Journey, Run
 from tests.support.stage import Stage
 from tests.support.surroundings import edit_template, later
@@ -222,6 +222,13 @@ def successor_is(status: str) -> Callable[[Run], None]:
     return change
 
 
+def mail_lands_on_the_successor(run: Run) -> None:
+    """Put the moved Pod of ``mail`` beside that of ``web``, so that both fail on the new node."""
+    pod = run.cluster.objects[POD]["default/mail-of-old"]
+    pod["spec"]["nodeName"] = "node-new"
+    run.cluster.touch(pod)
+
+
 def resume(run: Run) -> None:
     """Remove the record of the halt, as `noderotation resume` does."""
     del run.cluster.notes()[names.VERIFICATION_FAILED]
@@ -334,6 +341,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         two_lanes,
         (
             *BREAK_PODS,
+            *on(VERIFYING, mail_lands_on_the_successor),
             *on(both(HALT_IS_REPORTED, lacks(SECOND_LANE)), resume),
             *on(always, gets_ready, pods_start(wanted=True)),
         ),

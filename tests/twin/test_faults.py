@@ -63,12 +63,6 @@ def leaking(arrivals: list[Arrival]) -> Timeline:
     return run_of(*arrivals, image, until=THURSDAY + 5 * HOUR)
 
 
-LATE_CRASH = (
-    "A Pod that crashes after its rotation's verification does not count against the new image."
-)
-
-
-@KnownFailure(LATE_CRASH, "Drained nodes: 6$").xfail
 @pytest.mark.parametrize("arrivals", [[app(six_replicas)], singles(6)], ids=["one app", "six apps"])
 def test_an_image_that_kills_pods_after_eight_minutes_costs_at_most_two_nodes(
     arrivals: list[Arrival],
@@ -78,15 +72,11 @@ def test_an_image_that_kills_pods_after_eight_minutes_costs_at_most_two_nodes(
     assert_no_problems(at_most(2, "Drained nodes", len(nodes_lost_to_bad_nodes(run))))
 
 
-@KnownFailure(LATE_CRASH, "No Warning").xfail
 def test_a_warning_says_that_pods_are_oom_killed_on_the_new_image() -> None:
     run = leaking(singles(3))
     assert_no_problems([] if "OOMKilled" in warnings(run) else ["No Warning says OOMKilled"])
 
 
-@KnownFailure(
-    "Each successful rotation clears the workloads that failed before.", "Apps down: 4$"
-).xfail
 def test_a_runtime_that_rejects_every_second_app_costs_at_most_two_apps() -> None:
     image = app(incidents.picky_runtime, 2 * DAY, repair=NEVER)
     run = run_of(*singles(8), image, until=FRIDAY + 6 * HOUR)
@@ -105,18 +95,11 @@ def night_without_the_registry(like: Cluster, until: timedelta) -> Timeline:
     return run_of(*arrivals, like=like, until=until)
 
 
-@KnownFailure(
-    "A rotation starts although the Pods of the last one still fail.", "Drains.*: 2$"
-).xfail
 def test_no_second_node_is_drained_while_the_pods_of_the_first_cannot_pull_their_images() -> None:
     run = night_without_the_registry(NIGHTLY, THURSDAY + 6 * HOUR)
     assert_no_problems(at_most(1, "Drains while the registry is down", measure(run)[ROTATED]))
 
 
-@KnownFailure(
-    "Two broken workloads halt a NodePool, even if their images are not found.",
-    "The NodePool was halted",
-).xfail
 def test_two_abandoned_apps_that_have_lost_their_tags_halt_nothing() -> None:
     run = run_of(app(catalogue.abandoned, repair=NEVER), *singles(4))
     assert_no_problems(["The NodePool was halted"] if run.messages("RotationHalted") else [])
@@ -131,7 +114,6 @@ def corrected_at_nine(*more: Arrival) -> Timeline:
     return run
 
 
-@KnownFailure("A faulty node stays open for new Pods.", "New Pods on the faulty node").xfail
 def test_a_faulty_node_takes_no_more_pods() -> None:
     def release(it: App) -> None:
         it.deploy(2, it.template(SMALL))
@@ -143,7 +125,6 @@ def test_a_faulty_node_takes_no_more_pods() -> None:
     assert_no_problems(at_most(0, "New Pods on the faulty node", stuck))
 
 
-@KnownFailure("The trial of a corrected image always waits for a window.", BY_HAND).xfail
 def test_a_faulty_node_without_a_ready_pod_is_replaced_as_soon_as_the_image_is_corrected() -> None:
     run = corrected_at_nine()
     assert max(end for _, (_, end) in outages(run)) < MONDAY + THURSDAY + 10 * HOUR

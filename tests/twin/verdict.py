@@ -181,16 +181,18 @@ def _halts_of_pool_without_cause(run: Timeline, pool: str) -> Iterator[str]:
     """Yield a halt that begins without a cause, or that costs a whole window after its cause has ended."""
     bad_nodes = [life for life in run.bad_nodes.values() if pool_of(life[-1].obj) == pool]
 
-    def has_cause(at: datetime, workloads: int) -> bool:
-        bad = any(life.before(at) for life in bad_nodes)
-        return bad or len(_broken(run, at, pool)) >= workloads
+    def has_bad_node(at: datetime) -> bool:
+        return any(life.before(at) for life in bad_nodes)
+
+    def has_cause(at: datetime) -> bool:
+        return has_bad_node(at) or bool(_broken(run, at, pool))
 
     for at in sorted({change.at for change in run.pool(pool)}):
         begins = not run.is_halted(at, pool) and run.is_halted(at + timedelta.resolution, pool)
-        if begins and not has_cause(at, 2):
+        if begins and not has_bad_node(at):
             yield f"NodePool {pool} was halted on {at:%a %d %b %H:%M}, although its nodes were good"
     for start, end in (each for each in run.cluster.windows if each.end < run.cluster.end):
-        if all(run.is_halted(at, pool) and not has_cause(at, 1) for at in (start, end)):
+        if all(run.is_halted(at, pool) and not has_cause(at) for at in (start, end)):
             yield f"NodePool {pool} was still halted on {start:%a %d %b}, although nothing was broken"
             return
 
@@ -235,7 +237,7 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
     for drain in (drain for drain in run.drains if drain.rotated):
         started = _start_of(run, drain)
         window = max(each for each in cluster.windows if each.start <= started)
-        if started >= window.end:
+        if started >= window.end and not _is_harmless_trial(run, drain, started):
             yield f"the rotation of {drain} started outside the windows"
         may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(
             started, drain.pool
@@ -250,6 +252,13 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
             yield f"{drain} was rotated in the window of its creation"
         elif window.start < own and next_one <= own:
             yield f"{drain} was rotated early, although its successor has the same last window"
+
+
+def _is_harmless_trial(run: Timeline, drain: Drain, started: datetime) -> bool:
+    """Return whether the rotation replaced a bad node of a halted NodePool on which no Pod was Ready."""
+    pods = (pod for pod in run.before("Pod", started) if node_of(pod) == drain.node)
+    is_idle = not any(is_work(pod) and is_serving(pod) for pod in pods)
+    return is_idle and drain.node in run.bad_nodes and run.is_halted(started, drain.pool)
 
 
 def _start_of(run: Timeline, drain: Drain) -> datetime:

@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
+from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -57,6 +59,7 @@ def plan_move(
         outdated=claim.drifted and revision in {None, claim.revision},
         startups=slow_startups(reader.pods_on(claim.node_name)),
         drifted=successor is not None and successor.drifted,
+        versions=version_hashes(ready_pods_to_move(reader.pods_on(claim.node_name))),
     )
 
 

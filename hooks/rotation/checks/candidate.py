@@ -15,7 +15,10 @@ from typing import Self
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_move
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
+from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
+from hooks.rotation.health.moved_pods import Failure
+from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
 from hooks.rotation.model.nodepool import Pool
@@ -310,6 +313,16 @@ class Candidate:
     def hazards(self) -> list[Hazard]:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""
         return hazards_under(self.situation.policy, self.reader, self.claim, self.situation.now)
+
+    def moved_pods_blocker(self) -> StartBlocker | None:
+        """Return why the Pods that earlier rotations moved allow no drain now, or None if they do."""
+        own = self.situation
+        return blocker_of_any_drain(own.policy, self.reader, own.pool, own.now)
+
+    def failing_moved_pods(self) -> list[Failure]:
+        """Return the Pods that earlier rotations moved, and that fail on their new nodes."""
+        own = self.situation
+        return failures_under(own.policy, self.reader, own.pool, own.now)
 
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
         """Return the limits of the NodePool in ``obs``, such as "cpu", that the new node would exceed."""

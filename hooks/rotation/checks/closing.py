@@ -76,6 +76,14 @@ def is_at_limits(pool: Pool, node: Node) -> bool:
     return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
 
 
+def can_spare_node(candidate: Candidate) -> bool:
+    """Return whether the Pods that closing would keep off the candidate's Node could run elsewhere."""
+    pool = candidate.situation.pool
+    if not can_add_nodes(pool) or is_at_limits(pool, candidate.node):
+        return False
+    return not _stranded_pod(candidate)
+
+
 def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
     node = candidate.node

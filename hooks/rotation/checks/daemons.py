@@ -6,11 +6,11 @@ from hooks.rotation.checks.drain_blockers import join_for_event
 from hooks.rotation.checks.hazards import Hazard, health_unknown
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, ready_pods_to_move, version_of
 from hooks.rotation.health.evidence import version_fails_on_old_node
+from hooks.rotation.health.revisions import revision_of
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Revision
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 
@@ -61,19 +61,14 @@ def _fails_there(reader: Reader, claim: Claim, old: Pod, new: Pod, host: Node) -
         return True
 
     def is_old(name: str) -> bool:
-        revision = _revision_of(reader, reader.node(name))
-        if revision == claim.revision or revision != _revision_of(reader, host):
+        revision = revision_of(reader, reader.node(name))
+        if revision == claim.revision or revision != revision_of(reader, host):
             return True
         # Once the node with the stuck Pod has been rotated, the rollout is stuck on that node's successor.
         return bool(ready_pods_to_move(reader.pods_on(name)))
 
     siblings = (pod for pod in pods if _owner(pod) == _owner(new))
     return not version_fails_on_old_node(new, siblings, is_old)
-
-
-def _revision_of(reader: Reader, node: Node | None) -> Revision | None:
-    owner = reader.claim(node.owner_claim) if node is not None and node.owner_claim else None
-    return None if owner is None else owner.revision
 
 
 def _belongs_on(reader: Reader, pod: Pod, host: Node) -> bool:

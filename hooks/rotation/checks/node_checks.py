@@ -9,6 +9,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drift import drifted_early
+from hooks.rotation.checks.failing_pods import blocker_while_there_is_time
 from hooks.rotation.checks.failover import describe_missing_failovers
 from hooks.rotation.checks.hazards import JOB_REASONS, blocking_hazard, forcible_from
 from hooks.rotation.model.blockers import StartBlocker, polled
@@ -19,6 +20,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import is_due
+from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import belongs_to_other_lane
 
@@ -160,6 +162,22 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
         "that Karpenter does not mark the replacement as Drifted too"
     )
     return polled(Reason.OTHER_SURGES_FIRST, situation.now + POLL_DELAY, detail)
+
+
+def moved_pods_are_healthy(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker if Pods that earlier rotations moved are failing on their new nodes, else None."""
+    if blocker := candidate.moved_pods_blocker():
+        return blocker
+    situation = candidate.situation
+    lanes = (lane for lane in situation.other_lanes if not lane.is_waiting)
+    running = [move for lane in lanes if (move := lane.moving or lane.pending_verification)]
+    failures = candidate.failing_moved_pods()
+    blocker = blocker_while_there_is_time(failures, situation.pool, running, situation.now)
+    if blocker is None:
+        return None
+    idle = (claim for claim in situation.obs.claims if not claim_is_idle(situation, claim))
+    due = (Queued(claim, blocked=False) for claim in idle if not claim_is_due(situation, claim))
+    return None if on_last_chance(situation.policy, due, situation.now) else blocker
 
 
 def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:

@@ -103,6 +103,10 @@ def window_is_open(situation: PoolSituation) -> StartBlocker | None:
     now = situation.now
     if open_occurrence(windows, now) is not None:
         return None
+    # A window limits when working Pods are disturbed. Such a trial only repairs Pods that are down.
+    halt = halt_of(situation.pool, situation.policy)
+    if halt is not None and halt.trial_is_harmless and situation.rotated_claim == halt.trial:
+        return None
     return StartBlocker(Reason.OUTSIDE_WINDOW, next_opening(windows, now))
 
 

@@ -15,6 +15,7 @@ from hooks.rotation.checks.canary import canary_ahead, canary_message
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.deregistration import plan_deregistration
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.failing_pods import blocker_of_any_drain
 from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
@@ -112,6 +113,8 @@ def find_reason_to_wait(
     canary = canary_ahead(reader, pool, lane) if safety.enforce else None
     if canary is not None:
         return Objection(Reason.AWAITING_CANARY, canary_message(canary))
+    if blocker := blocker_of_any_drain(write.policy, reader, pool, write.now):
+        return Objection(blocker.reason, blocker.detail)
     hazards = hazards_under(write.policy, reader, claim, write.now)
     last_chance = bool(hazards) and is_last_chance(write.policy, lane, claim, hazards, write.now)
     hazard = blocking_hazard(hazards, write.policy, claim, write.now, last_chance=last_chance)

@@ -30,6 +30,7 @@ from hooks.rotation.checks.node_checks import (
     claim_is_ready,
     drain_can_end,
     drain_harms_no_pod,
+    moved_pods_are_healthy,
     new_node_can_run_the_pods,
     no_drift_probe_is_running,
     node_exists,
@@ -116,7 +117,7 @@ class HealthCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
 # `NoHeadroom` (the NodePool's limits would be exceeded). A few more NodeClaims are then tried, because a
 # smaller node may fit.
 class CapacityCheck(_Check[Callable[[Candidate], StartBlocker | None]]):
-    """A check of whether the NodePool can get a new node now, for example within its ``spec.limits``."""
+    """A check of whether the NodePool can use a new node now, for example within its ``spec.limits``."""
 
 
 StartCheck: TypeAlias = (
@@ -166,6 +167,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     CapacityCheck(last_replacement_is_ready),
     CapacityCheck(limits_allow_a_new_node),
     CapacityCheck(annotations_have_room),
+    CapacityCheck(moved_pods_are_healthy),
 )
 """All checks that a rotation must pass before it starts. The first check that fails is reported."""
 

@@ -28,6 +28,7 @@ POOL_KEYS: Final = (
     names.RENEWED_BEFORE,
     names.AWAITED,
     names.LAST_VERIFIED,
+    names.WATCHED,
     names.VERIFICATION_FAILED,
     names.UNRECOVERED,
     names.SHORTAGES,
@@ -94,10 +95,14 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
 def is_left_closed(
     node: Node, pools: Sequence[Pool], policies: tuple[Policy | InvalidPolicy, ...]
 ) -> bool:
-    """Return whether a closed Node has no NodePool that waits for Jobs and would look after it."""
+    """Return whether a closed Node has no NodePool that would look after it."""
     # Other Nodes stay closed, because a restart of the hook server must not let new Jobs onto them.
     owners = (
         p for p in pools if p.name == node.labels.get(names.NODEPOOL_LABEL) and not p.deleting
     )
-    governing = (resolve_governance(policies, pool.labels).policy for pool in owners)
-    return closed_since(node) is None or not any(each and each.jobs for each in governing)
+    for pool in owners:
+        policy = resolve_governance(policies, pool.labels).policy
+        is_faulty = pool.failures is not None and node.name in pool.failures.faulty
+        if policy is not None and (policy.jobs or is_faulty):
+            return closed_since(node) is None
+    return True

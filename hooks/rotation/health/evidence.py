@@ -13,6 +13,7 @@ from hooks.rotation.health.recovery import (
     moved_pods,
     pods_after_move,
 )
+from hooks.rotation.health.versions import has_same_version
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
@@ -21,9 +22,32 @@ from hooks.rotation.model.records import Move, Workload
 _MAX_PODS_EXAMINED: Final = 20
 _MISSING_OBJECT: Final = re.compile(
     r"(ErrImagePull|ImagePullBackOff|CreateContainerConfigError)(?!.*no match for platform)"
-    r".*(not found|manifest unknown)"
+    r".*(not found|manifest unknown|couldn't find key)"
 )
 """What the kubelet reports for an image tag, a Secret or a ConfigMap that exists for no node."""
+_PULL_WITHOUT_CAUSE: Final = re.compile(r'ImagePullBackOff(: Back-off pulling image "[^"]*")?$')
+"""What a kubelet before Kubernetes 1.32 reports between two pulls, whatever made them fail."""
+_REGISTRY_FAILURE: Final = re.compile(
+    r"(ErrImagePull|ImagePullBackOff|RegistryUnavailable).*"
+    r"(?i:dial tcp|timeout|deadline exceeded|connection re|\bEOF\b|unavailable|bad gateway"
+    r"|internal server error|too ?many ?requests|QPS exceeded)"
+)
+"""What the kubelet reports for a registry that is down or overloaded."""
+
+
+def lacks_an_object(pod: Pod) -> bool:
+    """Return whether the Pod's image, Secret or ConfigMap does not exist, so that it starts on no node."""
+    return bool(_MISSING_OBJECT.match(pod.problem))
+
+
+def may_lack_its_registry(pod: Pod) -> bool:
+    """Return whether the Pod cannot pull its image, and the fault may be the registry's."""
+    return bool(_REGISTRY_FAILURE.match(pod.problem) or _PULL_WITHOUT_CAUSE.match(pod.problem))
+
+
+def has_own_fault(pod: Pod, move: Move) -> bool:
+    """Return whether a moved Pod that fails lacks an object, or runs another version than before."""
+    return lacks_an_object(pod) or not has_same_version(pod, move)
 
 
 def new_claims(claims: Sequence[Claim], move: Move) -> list[Claim]:
@@ -61,7 +85,8 @@ def fails_on_new_node(
         )
 
     return (workload.finite and has_only_failed(reader, move, workload)) or any(
-        not _would_start_nowhere(reader, pod, workload)
+        not has_own_fault(pod, move)
+        and not _would_start_nowhere(reader, pod, workload)
         and not version_fails_on_old_node(pod, pods, is_known_to_work)
         for pod in failing[:_MAX_PODS_EXAMINED]
     )
@@ -101,10 +126,10 @@ def version_fails_on_old_node(
 
 
 def _would_start_nowhere(reader: Reader, pod: Pod, workload: Workload) -> bool:
-    """Return whether the Pod never started, and lacks an object or runs beside workloads that did."""
+    """Return whether the Pod never started, and may lack its image or runs beside workloads that did."""
     if pod.phase != "Pending" or pod.restarts:
         return False
+    if _PULL_WITHOUT_CAUSE.match(pod.problem):
+        return True
     others = ready_pods_to_move(reader.pods_on(pod.node_name))
-    return bool(_MISSING_OBJECT.match(pod.problem)) or any(
-        not belongs_to(other, workload) for other in others
-    )
+    return any(not belongs_to(other, workload) for other in others)

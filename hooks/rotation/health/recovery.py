@@ -17,6 +17,7 @@ from hooks.rotation.health.controllers import (
     workloads_of_pods,
 )
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Move, Workload
 
@@ -25,6 +26,8 @@ MAX_STARTUP: Final = timedelta(hours=3)
 """A Pod that turned Ready later than this after its creation is taken to have been Ready before."""
 _MANY_RESTARTS: Final = 10
 _RECENTLY: Final = timedelta(hours=1)
+_RUN_PER_RESTART: Final = timedelta(hours=1)
+"""How long a container may have run for each of its restarts, for its crashes to form a pattern."""
 _MAX_QUOTE_LENGTH: Final = 200
 
 
@@ -33,6 +36,15 @@ def is_stable(pod: Pod, now: datetime) -> bool:
     if pod.restarts <= 1:
         return True
     return pod.restarts < _MANY_RESTARTS and not changed_after(pod, now - _RECENTLY)
+
+
+def is_restarting(pod: Pod, now: datetime) -> bool:
+    """Return whether a container of the Pod has crashed, and has not yet run twice as long as before."""
+    crash = pod.last_crash
+    # Healthy containers crash now and then. Such a crash after a long run ends with the restart.
+    if crash is None or crash.ran / max(crash.restarts, 1) > _RUN_PER_RESTART:
+        return False
+    return crash.restarted is None or now - crash.restarted < 2 * crash.ran
 
 
 def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Workload]:
@@ -64,6 +76,17 @@ def slow_startups(pods: Iterable[Pod]) -> tuple[tuple[str, int], ...]:
     return tuple(sorted(found.items()))
 
 
+def startup_allowance(move: Move, workload: Workload) -> timedelta:
+    """Return twice the time that the workload's Pods needed to start, or zero if they started quickly."""
+    seconds = dict(move.startups).get(workload.title, 0)
+    return timedelta(seconds=2 * min(max(seconds, 0), MAX_STARTUP.seconds))
+
+
+def time_to_recover(move: Move, safety: Safety, *workloads: Workload) -> timedelta:
+    """Return how long the slowest of the workloads may take to recover from the rotation."""
+    return max((safety.recovery_timeout, *(startup_allowance(move, each) for each in workloads)))
+
+
 def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
     """Return how many more Ready Pods the workload needs in order to have recovered from a drain.
 
@@ -87,7 +110,7 @@ def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
     Short-lived Pods are never all Ready at the same time, so one Ready Pod is enough. It must be among the
     oldest, or a Pod that runs on an old node would hide one that is stuck on a new node.
     """
-    new = [pod for pod in pods if pod.node_name and _is_newer(pod, since)]
+    new = [pod for pod in pods if pod.node_name and is_newer(pod, since)]
     first = min((pod.created for pod in new if isinstance(pod.created, datetime)), default=None)
     return any(pod.ready and pod.created == first for pod in new)
 
@@ -98,17 +121,22 @@ def has_relapsed(reader: Reader, move: Move, workload: Workload, recovered: date
     Pods that an autoscaler or a rollout has created since then do not count.
     """
     return not workload.finite and any(
-        not pod.ready and not _is_newer(pod, recovered)
-        for pod in moved_pods(reader, move, workload)
+        not pod.ready and not is_newer(pod, recovered) for pod in moved_pods(reader, move, workload)
     )
 
 
-def may_be_crash_looping(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
-    """Return whether a moved Pod has crashed before, and has only been Ready since after ``since``."""
-    return not workload.finite and any(
-        (move.relapsed or pod.restarts) and changed_after(pod, since)
-        for pod in moved_pods(reader, move, workload)
-    )
+def may_be_crash_looping(
+    reader: Reader, move: Move, workload: Workload, soak: timedelta, now: datetime
+) -> bool:
+    """Return whether a moved Pod has crashed, and has not been Ready for long enough since."""
+    if workload.finite:
+        return False
+    for pod in moved_pods(reader, move, workload):
+        if is_restarting(pod, now):
+            return True
+        if (move.relapsed or pod.restarts) and changed_after(pod, now - soak):
+            return True
+    return False
 
 
 def pods_after_move(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
@@ -122,7 +150,7 @@ def pods_after_move(reader: Reader, move: Move, workload: Workload) -> list[Pod]
 
 def moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
     """Return those of the workload's Pods that were created since the rotation started."""
-    return [pod for pod in pods_after_move(reader, move, workload) if _is_newer(pod, move.started)]
+    return [pod for pod in pods_after_move(reader, move, workload) if is_newer(pod, move.started)]
 
 
 def has_scaled_down(reader: Reader, move: Move, workload: Workload) -> bool:
@@ -145,12 +173,12 @@ def is_progressing(reader: Reader, move: Move, workload: Workload, recently: dat
     """
     pods = pods_after_move(reader, move, workload)
     unready = [pod for pod in pods if not pod.ready]
-    if not all(_is_newer(pod, recently) for pod in unready):
+    if not all(is_newer(pod, recently) for pod in unready):
         return False
     if workload.finite:
         return not has_only_failed(reader, move, workload)
     drained = move.completed or move.started
-    working = {version_of(pod) for pod in pods if pod.ready and _is_newer(pod, drained)} - {None}
+    working = {version_of(pod) for pod in pods if pod.ready and is_newer(pod, drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
 
 
@@ -158,7 +186,7 @@ def is_stuck(reader: Reader, move: Move, workload: Workload, since: datetime) ->
     """Return whether the workload's moved Pods have been unready since ``since``, or cannot be created."""
     unready = [pod for pod in moved_pods(reader, move, workload) if not pod.ready]
     if unready:
-        return not any(_is_newer(pod, since) for pod in unready)
+        return not any(is_newer(pod, since) for pod in unready)
     # A Pod that is only missing may have left the old node a moment ago.
     return bool(quote_cause(reader, workload, ()))
 
@@ -173,25 +201,35 @@ def has_only_failed(reader: Reader, move: Move, workload: Workload) -> bool:
 def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:
     """Return a sentence that quotes why the workload lacks Ready Pods, or "" if Kubernetes gives no cause."""
     controller = None if workload.labels is not None else reader.controller(*workload.identity)
-    reports = [(workload.title, controller.problem)] if controller else []
-    unready = sorted((pod for pod in pods if not pod.ready), key=lambda pod: pod.key)
-    reports += [(f"Pod {pod.key}", pod.problem) for pod in unready]
-    reports += [
-        (f"Pod {pod.key}", message)
-        for pod in unready
+    if controller and controller.problem:
+        return f'{workload.title} reports "{controller.problem[:_MAX_QUOTE_LENGTH]}"'
+    unready = [pod for pod in pods if not pod.ready]
+    # What the kubelet reports about a container says more than a condition of the Pod.
+    unready.sort(key=lambda pod: (not pod.problem and pod.last_crash is None, pod.key))
+    return next(filter(None, map(quote_pod, unready)), "")
+
+
+def quote_pod(pod: Pod) -> str:
+    """Return a sentence that quotes why the Pod is not Ready or has crashed, or "" if it reports nothing."""
+    conditions = (
+        message
         for kind, status, message in pod.conditions
         if kind in {"PodScheduled", "Ready"} and status != "True"
-    ]
-    quotes = (f'{who} reports "{text[:_MAX_QUOTE_LENGTH]}"' for who, text in reports if text)
-    return next(quotes, "")
+    )
+    report = pod.problem or next(filter(None, conditions), "")
+    quote = f'Pod {pod.key} reports "{report[:_MAX_QUOTE_LENGTH]}"'
+    if pod.last_crash is None:
+        return quote if report else ""
+    # The kubelet's report of a crash loop only says that the container waits for its restart.
+    crash = pod.last_crash.description[:_MAX_QUOTE_LENGTH]
+    return f"{quote}, and its {crash}" if report else f"In Pod {pod.key}, {crash}"
 
 
 def changed_after(pod: Pod, time: datetime) -> bool:
     """Return whether the Pod was created, or its Ready condition last changed, after ``time``."""
-    return _is_newer(pod, time) or (
-        isinstance(pod.ready_since, datetime) and pod.ready_since > time
-    )
+    return is_newer(pod, time) or (isinstance(pod.ready_since, datetime) and pod.ready_since > time)
 
 
-def _is_newer(pod: Pod, than: datetime) -> bool:
+def is_newer(pod: Pod, than: datetime) -> bool:
+    """Return whether the Pod was created at or after the given time."""
     return isinstance(pod.created, datetime) and pod.created >= than

@@ -14,7 +14,7 @@ from typing import Final
 
 from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
@@ -65,6 +65,12 @@ def proven_at(
         if earliest is not None and earliest <= now:
             break
     return earliest
+
+
+def revision_of(reader: Reader, node: Node | None) -> Revision | None:
+    """Return the revision of the Node's NodeClaim, or None if the Node or its NodeClaim does not exist."""
+    owner = reader.claim(node.owner_claim) if node is not None and node.owner_claim else None
+    return None if owner is None else owner.revision
 
 
 def _running_since(pod: Pod, claim: Claim) -> datetime:

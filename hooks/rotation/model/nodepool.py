@@ -12,12 +12,14 @@ from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import (
     NO_SHORTAGES,
     NOTHING_UNRECOVERED,
+    NOTHING_WATCHED,
     DriftProbe,
     Failures,
     HealthUnknown,
     Move,
     Shortages,
     Unrecovered,
+    Watch,
 )
 from hooks.rotation.model.selectors import Requirement
 
@@ -40,6 +42,8 @@ class Pool:
     awaited: str | None = None
     renewed_before: str | None = None
     last_verified: Move | None = None
+    watch: Watch = NOTHING_WATCHED
+    """The ``watched`` annotation."""
     failures: Failures | None = None
     """The ``verification-failed`` annotation."""
     shortages: Shortages = NO_SHORTAGES

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
@@ -14,6 +14,8 @@ from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.selectors import Requirement, Selector, matches
 
 _BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
+STARTING_REASONS: Final = frozenset({"", "ContainerCreating", "PodInitializing"})
+"""The reasons for which a container waits in any normal start."""
 _NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
 """The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
@@ -83,6 +85,20 @@ class Volume:
 
 
 @dataclass(frozen=True, slots=True)
+class Crash:
+    """The last termination of a container that the kubelet restarts."""
+
+    description: str
+    """What the kubelet reports, such as "container web last terminated with OOMKilled (exit code 137)"."""
+    restarts: int
+    """How often that container has been restarted."""
+    ran: timedelta
+    """How long the container had been running."""
+    restarted: datetime | None
+    """When the container was started again, or None if it is still waiting."""
+
+
+@dataclass(frozen=True, slots=True)
 class Pod:
     """A Kubernetes Pod, reduced to the fields that rotation needs."""
 
@@ -135,6 +151,9 @@ class Pod:
     restarts_always: bool = True
     restarts: int = 0
     """How often the Pod's containers have been restarted."""
+    last_crash: Crash | None = None
+    rollout_restart: ParsedTime = None
+    """The time in the annotation with which ``kubectl rollout restart`` or the graceful drain restarts."""
     problem: str = ""
     """The reason and message that the kubelet gives for a container that is waiting, or empty."""
     grace: timedelta = timedelta(0)
@@ -164,6 +183,11 @@ class Pod:
     def ready(self) -> bool:
         """Whether the Pod is running, is Ready, and is not terminating."""
         return self.phase == "Running" and not self.deleting and not self.unready
+
+    @property
+    def has_start_error(self) -> bool:
+        """Whether a container waits because of an error, such as a failed pull or a crash."""
+        return self.problem.partition(":")[0] not in STARTING_REASONS
 
     @property
     def runs_to_completion(self) -> bool:

@@ -258,6 +258,13 @@ class Reason(StrEnum):
         warns=False, intended=True, timed=False, harm=None, event=None,
         meaning="the NodePool is testing a new image or template on a single node first", advice="",
     )
+    MOVED_PODS_FAILING = Traits(
+        "MovedPodsFailing", Topic.POOL, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
+        warns=True, intended=False, timed=False, harm=None, event=Event(On.POOL, "Warning"),
+        meaning="Pods that earlier rotations moved are failing on their new nodes",
+        advice="Find out why the Pods fail. If their nodes are not the cause, run"
+            " `noderotation resume POOL`.",
+    )
     DRIFT_LOOP = Traits(
         "DriftLoop", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
         warns=False, intended=False, timed=False, harm=None, event=Event(On.POOL, "Warning"),

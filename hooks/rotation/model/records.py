@@ -89,6 +89,10 @@ class Move:
     """Whether only slow workloads are awaited, so that the rotation does not count as a running one."""
     stalled: str = ""
     """The title of a workload whose Pod has failed on a canary's node for half of its time to recover."""
+    versions: str = ""
+    """The comma-separated versions of the moved workloads. See :mod:`hooks.rotation.health.versions`."""
+    hosts: tuple[str, ...] = ()
+    """The names of the new Nodes that have received the Pods. Only a :class:`Watch` stores them."""
 
     @property
     def tests_revision(self) -> bool:
@@ -104,6 +108,19 @@ class Move:
     def pending(self) -> bool:
         """Whether the rotation has not been verified yet."""
         return bool(self.workloads)
+
+
+@dataclass(frozen=True, slots=True)
+class Watch:
+    """The earlier rotations whose moved Pods are examined again before each start and each delete."""
+
+    rotations: tuple[Move, ...] = ()
+    """The rotations, oldest first. They have ``versions`` and ``hosts`` in place of ``workloads``."""
+    failing: tuple[str, ...] = ()
+    """The old NodeClaims of the rotations whose Pods failed when they were last examined."""
+
+
+NOTHING_WATCHED: Final = Watch()
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +141,10 @@ class Failures:
     """What Kubernetes reports about one of the workloads, or empty."""
     trial: str = ""
     """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
+    trial_is_harmless: bool = False
+    """Whether the trial's node runs no Ready workload Pod, so that the trial needs no maintenance window."""
+    faulty: tuple[str, ...] = ()
+    """The names of the failed new Nodes that are closed to new Pods during the halt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,10 +158,8 @@ class Broken:
     """When the rotation started."""
     cause: str = ""
     """What Kubernetes reports about the workload's Pods, or empty."""
-    groups: tuple[str, ...] = ()
-    """The short hashes of the workload's PDBs and groups. Workloads that share one are related."""
     suspect: bool = False
-    """Whether the new nodes may be the cause: no rotation has succeeded since, and no failure is counted."""
+    """Whether the new nodes may be the cause: no other is known, and no rotation has succeeded since."""
 
 
 @dataclass(frozen=True, slots=True)

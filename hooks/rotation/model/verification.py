@@ -72,6 +72,7 @@ class Recovering:
     proven: bool | None
     relapsed: bool
     stalled: str
+    versions: str
     waiting: bool
 
     @classmethod
@@ -85,6 +86,7 @@ class Recovering:
             proven=move.proven,
             relapsed=move.relapsed,
             stalled=move.stalled,
+            versions=move.versions,
             waiting=move.waiting,
         )
 
@@ -98,6 +100,7 @@ class Recovering:
             proven=self.proven,
             relapsed=self.relapsed,
             stalled=self.stalled,
+            versions=self.versions,
             waiting=self.waiting,
         )
 
@@ -116,6 +119,7 @@ class Soaking:
     proven: bool | None
     relapsed: bool
     stalled: str
+    versions: str
 
     @classmethod
     def of(cls, move: Move, recovered: datetime) -> Self:
@@ -128,6 +132,7 @@ class Soaking:
             proven=move.proven,
             relapsed=move.relapsed,
             stalled=move.stalled,
+            versions=move.versions,
         )
 
     def to_record(self) -> Move:
@@ -142,6 +147,7 @@ class Soaking:
             proven=self.proven,
             relapsed=self.relapsed,
             stalled=self.stalled,
+            versions=self.versions,
         )
 
 

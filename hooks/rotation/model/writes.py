@@ -107,6 +107,8 @@ class CloseNode:
     now: datetime
     protect: bool = True
     """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
+    faulty: bool = False
+    """Whether the Node is closed because of a halt. It then gets no protection from Karpenter."""
 
 
 @dataclass(frozen=True, slots=True)

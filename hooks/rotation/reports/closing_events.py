@@ -11,6 +11,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, event_about, event_name
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.halt import faulty_nodes
 
 
 def closed_events(view: View, reopening: Container[str]) -> Iterator[EmitEvent]:
@@ -19,9 +20,12 @@ def closed_events(view: View, reopening: Container[str]) -> Iterator[EmitEvent]:
         since = closed_since(node)
         claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
         if claim is not None:
+            purpose = "so that its Jobs can finish before its rotation"
+            if node.name in faulty_nodes(view.pool, view.governance.policy):
+                purpose = "because it appears to be faulty. The Node is reopened when the halt ends"
             note = (
                 f"Node {node.name} is closed to new Pods with the taint {names.CLOSED}:NoSchedule,"
-                " so that its Jobs can finish before its rotation."
+                f" {purpose}."
             )
             yield _event(claim, node, names.NODE_CLOSED, note, view.now)
 

@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import TypeAlias
 
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.start import (
@@ -37,9 +37,6 @@ Examined: TypeAlias = tuple[NodeCheckResult, StartBlocker | None]
 """What is known about a NodeClaim's Node, and the reason to skip the NodeClaim, if there is one."""
 CapacityBlocker: TypeAlias = Callable[[Claim], StartBlocker | None]
 """A function that runs the capacity checks for a NodeClaim."""
-
-_MAX_TRIED: Final = 6
-_MAX_TRIED_PER_TYPE: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -208,35 +205,6 @@ class Search(ABC):
 
     def _on_last_chance(self, queue: Sequence[Queued], rival: Claim | None) -> frozenset[str]:
         return on_last_chance(self._situation.policy, queue, self._situation.now, rival)
-
-
-def choose(
-    search: Callable[[Ignore], Selection], capacity_blocker: CapacityBlocker
-) -> tuple[Selection, StartBlocker | None]:
-    """Return the result of ``search``, and the reason why the selected node can get no successor, if any.
-
-    If that successor would exceed the NodePool's ``spec.limits``, the function looks for a smaller node.
-    """
-    first = search(lambda _: False)
-    blocker = None if first.claim is None else capacity_blocker(first.claim)
-    if first.claim is None or blocker is None or blocker.reason is not Reason.NO_HEADROOM:
-        return first, blocker
-    tried = [first.claim]
-
-    def should_skip(claim: Claim) -> bool:
-        # Try only a few NodeClaims of each instance type, and a few in total.
-        same_type = [other.name for other in tried if other.instance_type == claim.instance_type]
-        return (
-            claim.name in same_type
-            or len(same_type) >= _MAX_TRIED_PER_TYPE
-            or len(tried) >= _MAX_TRIED
-        )
-
-    while (smaller := search(should_skip)).claim is not None:
-        if capacity_blocker(smaller.claim) is None:
-            return smaller, None
-        tried.append(smaller.claim)
-    return first, blocker
 
 
 def awaited_annotation(selection: Selection, capacity_blocker: CapacityBlocker) -> str | None:

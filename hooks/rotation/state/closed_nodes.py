@@ -21,6 +21,15 @@ def close_change(node: Node, now: datetime, *, protect: bool = True) -> NodeChan
     # A Node that has lost its label is missing from the sync requests, so nothing would ever reopen it.
     if closed_since(node) is not None or not protect:
         return NodeChange(protection) if protection else None
+    return _closing(now, protection)
+
+
+def close_faulty_change(node: Node, now: datetime) -> NodeChange | None:
+    """Return the changes that close the Node without protecting it, or None if it is closed already."""
+    return _closing(now, {}) if closed_since(node) is None else None
+
+
+def _closing(now: datetime, protection: dict[str, str | None]) -> NodeChange:
     annotations = {names.CLOSED_AT: format_timestamp(now), **protection}
     return NodeChange(annotations, {names.CLOSED: names.TRUE}, closed=True)
 

@@ -24,6 +24,12 @@ def halt_of(pool: Pool, policy: Policy) -> Failures | None:
     return failures if halted else None
 
 
+def faulty_nodes(pool: Pool, policy: Policy | None) -> tuple[str, ...]:
+    """Return the names of the Nodes that the NodePool's halt keeps closed to new Pods."""
+    halt = None if policy is None or pool.deleting else halt_of(pool, policy)
+    return () if halt is None else halt.faulty
+
+
 def name_workloads(workloads: Sequence[Workload]) -> str:
     """Return the workloads' names for a message, followed by "and N more" if there are many."""
     titles = [workload.title for workload in workloads]

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import fields, is_dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 
-from hooks.rotation.health.recovery import MAX_STARTUP
+from hooks.rotation.health.recovery import time_to_recover
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.nodepool import Pool
@@ -20,12 +20,20 @@ from hooks.rotation.model.records import (
     Revision,
     Shortages,
     Unrecovered,
+    Watch,
     Workload,
 )
 
 
 def to_annotation(
-    record: Move | Failures | Unrecovered | Shortages | DriftProbe | PullRecord | HealthUnknown,
+    record: Move
+    | Watch
+    | Failures
+    | Unrecovered
+    | Shortages
+    | DriftProbe
+    | PullRecord
+    | HealthUnknown,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
@@ -50,17 +58,6 @@ def blocks_lane(move: Move | None, policy: Policy) -> bool:
     # A rotation without a successor waits for its Pods even with `workloadChecks: Warn`. Otherwise Recreate
     # would delete one node after another, whether or not any replacement works.
     return move is not None and move.pending and (policy.safety.enforce or not move.surge)
-
-
-def startup_allowance(move: Move, workload: Workload) -> timedelta:
-    """Return twice the time that the workload's Pods needed to start, or zero if they started quickly."""
-    seconds = dict(move.startups).get(workload.title, 0)
-    return timedelta(seconds=2 * min(max(seconds, 0), MAX_STARTUP.seconds))
-
-
-def time_to_recover(move: Move, safety: Safety, *workloads: Workload) -> timedelta:
-    """Return how long the slowest of the workloads may take to recover from the rotation."""
-    return max((safety.recovery_timeout, *(startup_allowance(move, each) for each in workloads)))
 
 
 def recovery_deadline(move: Move, safety: Safety, awaited: Iterable[Workload]) -> datetime:

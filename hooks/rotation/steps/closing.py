@@ -43,6 +43,7 @@ from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
 from hooks.rotation.state.closed_nodes import close_change, closed_since
+from hooks.rotation.state.halt import faulty_nodes
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
@@ -56,7 +57,8 @@ def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
     """Return the writes that close and reopen the NodePool's Nodes for the sake of their Jobs."""
     governed = view.governed
     jobs = None if governed is None else governed.policy.jobs
-    closed = [node for node in view.obs.nodes if node.closed]
+    faulty = faulty_nodes(view.pool, view.governance.policy)
+    closed = [node for node in view.obs.nodes if node.closed and node.name not in faulty]
     busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
     needed = closed or busy or (jobs is not None and jobs.close_before)
     # The response to a delete removes the placeholder Pod, and must not be delayed.

@@ -17,6 +17,7 @@ from hooks.rotation.checks.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
+from hooks.rotation.health.moved_pods import is_failing
 from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods, moved_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import LogLine, Upkeep
@@ -27,6 +28,8 @@ from hooks.rotation.model.records import Failures, Move, Workload
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.workloads import is_disrupted
+from hooks.rotation.steps.faulty_nodes import nodes_to_close
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
@@ -49,10 +52,16 @@ def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
         if evidence is not None:
             return _resume(view, failures, evidence)
         trial = _choose_trial(view, failures)
+        current = replace(
+            failures,
+            trial=trial,
+            trial_is_harmless=runs_no_ready_workload(view, view.claim_named(trial)),
+            faulty=nodes_to_close(view, failures),
+        )
     except ReadError:
         # If the health cannot be read, the NodePool stays halted and keeps its trial.
-        trial = failures.trial
-    current = replace(failures, deadline=first_deadline(view), trial=trial)
+        current = failures
+    current = replace(current, deadline=first_deadline(view))
     changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
     event = halted_event(view.pool, current, view.now)
     return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
@@ -102,16 +111,23 @@ def _choose_trial(view: View, failures: Failures) -> str:
     return ""
 
 
+def runs_no_ready_workload(view: View, claim: Claim | None) -> bool:
+    """Return whether the NodeClaim exists, and a drain of its Node would stop no Pod that is Ready."""
+    if claim is None:
+        return False
+    return not any(pod.ready and is_disrupted(pod) for pod in view.reader.pods_on(claim.node_name))
+
+
 def _drifted_hosts_of_broken_pods(view: View, move: Move) -> list[Claim]:
-    """Return the new NodeClaims that are Drifted, once for each moved Pod that is not Ready there."""
+    """Return the new NodeClaims that are Drifted, once for each moved Pod that fails there."""
     drifted = {c.node_name: c for c in new_claims(view.obs.claims, move) if c.drifted}
     # Until the user changes the image or the template, no Pod needs to be read.
     if not drifted:
         return []
     hosts = []
     for workload in move.workloads:
-        unready = [pod for pod in moved_pods(view.reader, move, workload) if not pod.ready]
-        hosts += [drifted[pod.node_name] for pod in unready if pod.node_name in drifted]
+        failing = [p for p in moved_pods(view.reader, move, workload) if is_failing(p, view.now)]
+        hosts += [drifted[pod.node_name] for pod in failing if pod.node_name in drifted]
     return hosts
 
 
@@ -140,7 +156,7 @@ def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> Evi
         if is_still_broken(view.reader, workload, move.started):
             return None
         # A crash-looping Pod is Ready between two crashes.
-        if may_be_crash_looping(view.reader, move, workload, view.now - soak):
+        if may_be_crash_looping(view.reader, move, workload, soak, view.now):
             return None
     # What has failed must be seen to work: a node if a node failed, and otherwise the workloads.
     if failures.node_failed and _new_nodes_stay_ready(view, policy, failures):

@@ -52,7 +52,7 @@ _ADVANCING_STEPS: Final = frozenset(
 )
 """The steps whose writes must succeed for a rotation to continue."""
 _CONSEQUENCES: Final[Mapping[type, str]] = {
-    CloseNode: "The Node stays open to new Pods, and its rotation still waits for its Jobs.",
+    CloseNode: "The Node stays open to new Pods.",
     ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
 }
 _LEFTOVERS: Final = (

@@ -1,7 +1,8 @@
 """Records the workloads that rotations have broken, and counts the rotations that the new nodes have failed.
 
 A broken workload only blocks its own nodes. :mod:`hooks.rotation.steps.verify.judge` decides whether a
-rotation counts as failed, and :mod:`hooks.rotation.steps.halt` acts on the count.
+rotation counts as failed, and :mod:`hooks.rotation.steps.watch` does so for several rotations together.
+:mod:`hooks.rotation.steps.halt` acts on the count.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from hooks.rotation.context import View
 from hooks.rotation.health.evidence import successor_claim
 from hooks.rotation.model.decision import Decision, LogLine, Step, Upkeep
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Broken, Failures, Unrecovered
+from hooks.rotation.model.records import NOTHING_WATCHED, Broken, Failures, Unrecovered, Watch
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.events import event_name
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
@@ -25,6 +26,7 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps.halt import first_deadline, is_still_broken, review_halt
 from hooks.rotation.steps.verify.judge import counts_as_failure
 from hooks.rotation.steps.verify.review import Review, Setback
+from hooks.rotation.steps.watch import review_watch
 
 _MAX_BROKEN: Final = 50
 """The number of broken workloads that a NodePool records. The oldest are forgotten first."""
@@ -42,36 +44,48 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
         # Only a success resets the count. A changed template may have fixed nothing.
         failures = None
         broken = _cleared(broken)
+    warnings = Upkeep()
     for setback in review.setbacks:
         identities = {each.workload.identity for each in setback.broken}
         broken = [*(e for e in broken if e.workload.identity not in identities), *setback.broken]
-        suspects = [each for each in broken if each.suspect]
-        if counts_as_failure(setback, failures, suspects):
-            latest = _failure_of(view, setback, suspects)
+        if counts_as_failure(setback, failures):
+            latest = _failure_of(view, setback)
             upkeep += _report_failure(view, latest)
             failures = latest if failures is None else _add_failure(failures, latest)
-            broken = _cleared(broken)
         else:
             event = not_recovered_event(view.pool, setback.move, setback.broken, view.now)
             # Each verdict on the rotation's workloads gets its own Warning.
             name = event_name(event.name, setback.broken[0].workload.title)
-            upkeep += Upkeep(writes=(replace(event, name=name),))
-    if policy is not None and not policy.safety.enforce:
-        failures = None
-        broken = []
-    # A halt outlasts a policy that is missing or invalid for a while.
-    halt = None if policy is None else halt_of(view.pool, policy)
-    if policy is not None and halt is not None and failures is halt:
+            warnings += Upkeep(writes=(replace(event, name=name),))
+    # The records outlast a policy that is missing or invalid for a while.
+    if policy is None:
+        return upkeep + warnings + _store(view, failures, broken, view.pool.watch)
+    if not policy.safety.enforce:
+        return upkeep + warnings + _store(view, None, [], NOTHING_WATCHED)
+    halt = halt_of(replace(view.pool, failures=failures), policy)
+    if halt is None:
+        watched = review_watch(view, policy, decision, review, broken)
+        upkeep += watched.upkeep
+        if watched.halt is None:
+            return upkeep + warnings + _store(view, failures, broken, watched.watch)
+        halt = watched.halt
+        # This Warning names the broken workloads too.
+        warnings = _report_failure(view, halt)
+    if halt is view.pool.failures:
         upkeep += review_halt(view, policy, halt)
-    return upkeep + _store(view, failures, Unrecovered(tuple(broken[-_MAX_BROKEN:])))
+    # The halt has used up the evidence, which must not halt the NodePool again after a resume.
+    return upkeep + warnings + _store(view, halt, _cleared(broken), NOTHING_WATCHED)
 
 
-def _store(view: View, failures: Failures | None, unrecovered: Unrecovered) -> Upkeep:
+def _store(view: View, failures: Failures | None, broken: Sequence[Broken], watch: Watch) -> Upkeep:
     changes: dict[str, str | None] = {}
+    unrecovered = Unrecovered(tuple(broken[-_MAX_BROKEN:]))
     if failures != view.pool.failures:
         changes[names.VERIFICATION_FAILED] = None if failures is None else to_annotation(failures)
     if unrecovered != view.pool.unrecovered:
         changes[names.UNRECOVERED] = to_annotation(unrecovered) if unrecovered.broken else None
+    if watch != view.pool.watch:
+        changes[names.WATCHED] = to_annotation(watch) if watch.rotations else None
     return Upkeep(changes)
 
 
@@ -97,23 +111,13 @@ def _cleared(broken: Sequence[Broken]) -> list[Broken]:
     return [replace(each, suspect=False) for each in broken]
 
 
-def _failure_of(view: View, setback: Setback, suspects: Sequence[Broken]) -> Failures:
-    """Return the record of a failed rotation, together with the earlier ones that it now counts as failed."""
-    move = setback.move
+def _failure_of(view: View, setback: Setback) -> Failures:
+    """Return the record of one failed rotation."""
     successor = successor_claim(view.obs.claims, setback.move)
-    workloads = {each.identity: each for each in (*move.workloads, *(e.workload for e in suspects))}
-    # Pods that were created since then count as moved. After a node's failure, the time measures its life.
-    starts = [move.started]
-    if setback.broken:
-        starts += [each.started for each in suspects]
     return Failures(
-        count=len({move.claim, *(each.claim for each in suspects)}),
+        count=1,
         at=view.now.replace(microsecond=0),
-        move=replace(
-            move,
-            workloads=tuple(workloads.values()),
-            started=min(starts),
-        ),
+        move=replace(setback.move, versions=""),
         node_failed=not setback.broken,
         instance_type="" if successor is None else successor.instance_type,
         deadline=first_deadline(view),
@@ -138,7 +142,7 @@ def _add_failure(earlier: Failures, latest: Failures) -> Failures:
     # The workloads of one rotation can be judged at different times, but the rotation fails only once.
     if latest.move.claim == earlier.move.claim:
         count -= 1
-    return replace(latest, count=count, move=move)
+    return replace(latest, count=count, move=move, faulty=earlier.faulty)
 
 
 def _report_failure(view: View, failure: Failures) -> Upkeep:

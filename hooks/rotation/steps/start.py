@@ -26,8 +26,9 @@ from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import NOT_GOVERNED, Governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import event_about, event_name, with_period
+from hooks.rotation.selection.choice import choose
 from hooks.rotation.selection.order import fresh_drift_blocker
-from hooks.rotation.selection.search import Selection, awaited_annotation, choose
+from hooks.rotation.selection.search import Selection, awaited_annotation
 from hooks.rotation.selection.select import select
 from hooks.rotation.state.annotations import (
     Changes,
@@ -40,6 +41,7 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.drift import record_drift_start
+from hooks.rotation.steps.halt import runs_no_ready_workload
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
 
@@ -61,6 +63,7 @@ def begin(view: View) -> Decision:
     selection, capacity_blocker = choose(
         partial(select, governed.situation, view.reader, view.loads),
         partial(_capacity_blocker, view, governed),
+        partial(_candidate, view, governed),
     )
     claim = selection.claim
     if claim is None:
@@ -79,7 +82,10 @@ def _start_trial(view: View, governed: Governed) -> Decision | None:
     """Start the one rotation that a halt allows, if the halt names a trial that passes all other checks."""
     halt = halt_of(view.pool, governed.policy)
     claim = None if halt is None else view.claim_named(halt.trial)
-    if claim is None:
+    if halt is None or claim is None:
+        return None
+    # A Pod may have become Ready since the record was written. This sync then corrects the record.
+    if halt.trial_is_harmless and not runs_no_ready_workload(view, claim):
         return None
     trial = Governed(view.obs, governed.policy)
     trial.situation.rotated_claim = claim.name
@@ -95,8 +101,11 @@ def _start_trial(view: View, governed: Governed) -> Decision | None:
 
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
     """Return why no new node can be provisioned to replace ``claim``, or None if nothing prevents it."""
-    candidate = governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
-    return candidate_blocker(candidate, CAPACITY_CHECKS)
+    return candidate_blocker(_candidate(view, governed, claim), CAPACITY_CHECKS)
+
+
+def _candidate(view: View, governed: Governed, claim: Claim) -> Candidate:
+    return governed.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
 
 
 def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:

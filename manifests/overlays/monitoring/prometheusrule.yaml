@@ -1,4 +1,5 @@
-# Each alert has a section of the same name in docs/runbook.md. Only a halt and a coming expiry are critical.
+# Each alert has a section of the same name in docs/runbook.md. Only a halt, a coming expiry and an unattended
+# rotation are critical.
 #
 # Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
 # maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
@@ -68,6 +69,14 @@ spec:
               and on (nodepool) max by (nodepool) (noderotation_candidates)
             or
             max by (nodepool) (noderotation_candidates) * 0 + time()
+        # The number of rotations that are running or being verified. The gauges disappear when the syncs stop, so the
+        # rule then repeats its last value. A drain that only waits can last for days, so it does not count.
+        - record: nodepool:noderotation_running:last
+          expr: |
+            max by (nodepool) (noderotation_in_progress - noderotation_waiting_drains + noderotation_verifying)
+            or
+            last_over_time(nodepool:noderotation_running:last[1h])
+              unless on () sum(rate(noderotation_hook_duration_seconds_count{hook="/sync/nodepool",status="200"}[5m])) > 0
 
     - name: noderotation.alerts
       interval: 1m
@@ -337,6 +346,23 @@ spec:
               and Karpenter still deletes nodes when they expire. To see what to change, run `kubectl describe
               rotationpolicies` and read the Ready conditions.
             runbook_url: docs/runbook.md#noderotationpolicyconflict
+
+        - alert: NodeRotationUnattended
+          # A bad image can take down the Pods of Metacontroller or of the hook server. Nothing would then halt the
+          # NodePool or report the workloads that are down.
+          expr: |
+            nodepool:noderotation_running:last > 0
+            unless on () sum(rate(noderotation_hook_duration_seconds_count{hook="/sync/nodepool",status="200"}[5m])) > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: noderotation stopped working during a rotation in NodePool {{ $labels.nodepool }}.
+            description: >-
+              A node of NodePool {{ $labels.nodepool }} was being rotated when noderotation's server stopped reconciling
+              NodePools, or when Prometheus stopped scraping it. Nothing checks whether the evicted workloads recover.
+              First check whether Pods fail on the new node: `kubectl get pods -A -o wide`.
+            runbook_url: docs/runbook.md#noderotationunattended
 
         - alert: NodeRotationNoPass
           # The other alerts need metrics from a working hook server, so they stay silent when the server is down.

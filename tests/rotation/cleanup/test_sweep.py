@@ -140,6 +140,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "successor-size",
             "verifying",
             "last-verified",
+            "watched",
             "verification-failed",
             "drift-probe",
             "unrecovered",

@@ -206,4 +206,4 @@ def test_a_pod_that_has_crashed_must_stay_ready_for_a_while(
     )
     others = (pod(f"db-{n}") for n in range(1, replicas))
     reader = reader_of(moved, *others, wanted={"db": replicas})
-    assert may_be_crash_looping(reader, MOVE, DB, NOW - 5 * MINUTE) is looping
+    assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping

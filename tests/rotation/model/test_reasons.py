@@ -42,6 +42,7 @@ PINNED = [
     "HealthUnknown",
     "JobRunning",
     "AwaitingCanary",
+    "MovedPodsFailing",
     "DriftLoop",
     "RotationStarted",
     "ForcefulFallback",

@@ -19,12 +19,12 @@ COMPLETED = '"completed":"2026-11-29T19:59:30Z",'
 RECOVERING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"relapsed":true,"drifted":true,"proven":true,'
     '"outdated":true,"startups":[["Deployment shop/web",600]],"waiting":true,'
-    '"stalled":"Deployment shop/web"}'
+    '"stalled":"Deployment shop/web","versions":"0a1b2c"}'
 )
 SOAKING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"recovered":"2026-11-29T20:01:00Z",'
     '"relapsed":true,"drifted":true,"proven":false,"outdated":true,'
-    '"startups":[["Deployment shop/web",600]],"stalled":"Deployment shop/web"}'
+    '"startups":[["Deployment shop/web",600]],"stalled":"Deployment shop/web","versions":"0a1b2c"}'
 )
 VERIFIED = f'{START}{NODES}{COMPLETED}"drifted":true,"outdated":true}}'
 VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"drifted":true,"proven":false,"outdated":true}}'
@@ -53,7 +53,9 @@ def test_a_phase_is_stored_as_it_was_read(text: str, kind: type) -> None:
 
 def test_each_field_of_the_record_belongs_to_a_phase() -> None:
     """A new field must be added to the records above, and so to the phases that keep it."""
-    assert {*json.loads(RECOVERING), *json.loads(SOAKING)} == {each.name for each in fields(Move)}
+    of_phases = {*json.loads(RECOVERING), *json.loads(SOAKING)}
+    # Only the watch stores `hosts`.
+    assert of_phases == {each.name for each in fields(Move)} - {"hosts"}
 
 
 def test_a_verified_rotation_remembers_only_whether_its_revision_was_unproven() -> None:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
+from simulator.cluster.objects import name_of
 from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import has_condition, is_ready, node_of
+from simulator.verdict.queries import CLOSED, has_condition, is_ready, label, node_of
 from simulator.verdict.rotations import most_at_once
 from tests.scenarios.apps import RACES, begin_apps, begin_members, budget_over, most_missing
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.faults import (
     NEVER_READY,
     PROBED_POD,
+    crash_pod,
     fail_pod,
     ready_after,
     set_drifted,
@@ -43,6 +47,36 @@ def a_bad_image_halts_the_pool(stage: Stage) -> None:
     assert [one.claim for one in driver.rotations()] == [first]
     assert set(driver.originals) - set(world.claims()) == {first}
     assert _complaints(driver) == []
+
+
+@scenario(takes=170)
+def pods_crash_after_their_verification(stage: Stage) -> None:
+    """If Pods are OOM-killed on a new image only after they were verified, two of three nodes are drained."""
+    driver = begin_apps(stage, (1, 1, 1), Shape(grace="2m"))
+    world = driver.world
+    set_image(world, "0s")
+    driver.govern(safety=SAFETY | {"recoveryTimeout": "30s"})
+    first, second, third = driver.originals
+    faulty = []
+    for claim in (first, second):
+        (name,) = _pods_on(driver, claim)
+        app = name.rsplit("-", 2)[0]
+        driver.ask_for(claim)
+        driver.gone(claim)
+        stage.wait_until("the rotation is verified", driver.is_idle)
+        (moved,) = (pod for pod in world.pods() if name_of(pod).startswith(f"{app}-"))
+        faulty.append(moved["spec"]["nodeName"])
+        crash_pod(world, name_of(moved), timedelta(seconds=10), stage.now())
+    driver.ask_for(third)
+    halted = driver.reported("RotationHalted", driver.pool).object
+    stage.wait_until(
+        "the faulty nodes are closed",
+        lambda: all(label(stage.api.get("Node", node), CLOSED) for node in faulty),
+    )
+    driver.stays("the third node is kept", driver.kept(third))
+
+    assert "OOMKilled (exit code 137)" in halted["message"]
+    assert [one.claim for one in driver.rotations()] == [first, second]
 
 
 @scenario(takes=60, long=True)

@@ -11,6 +11,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.health.controllers import read_pods
+from hooks.rotation.health.recovery import startup_allowance
 from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_until_next_sync
 from hooks.rotation.model.durations import SECOND, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.reader import ListTooLongError, ReadError
@@ -20,7 +21,7 @@ from hooks.rotation.model.verification import Recovering, Soaking, Verified
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period
 from hooks.rotation.reports.safety_events import move_event
-from hooks.rotation.state.records import blocks_lane, startup_allowance, to_annotation
+from hooks.rotation.state.records import blocks_lane, to_annotation
 from hooks.rotation.steps.verify.context import AnyVerification, PendingVerification, Verification
 from hooks.rotation.steps.verify.review import Review, Setback
 from hooks.rotation.steps.verify.watch import begin_watching
@@ -53,7 +54,7 @@ def _end_with(verification: AnyVerification, setback: Setback) -> Review:
     watched = verification.view.pool.last_verified
     if watched is not None and watched.claim == setback.move.claim:
         changes[names.LAST_VERIFIED] = None
-    return Review(Upkeep(changes), (setback,))
+    return Review(Upkeep(changes), (setback,), judged=(verification.move_with_successor,))
 
 
 # --- Actions that keep waiting for workloads. ---
@@ -74,7 +75,7 @@ def continue_without(key: str, move: Move, setback: Setback) -> Review:
     """Report the setback, and keep only the other workloads of ``move`` in the annotation ``key``."""
     rest = tuple(each for each in move.workloads if each not in setback.move.workloads)
     record = to_annotation(replace(move, workloads=rest)) if rest else None
-    return Review(Upkeep({key: record}), (setback,))
+    return Review(Upkeep({key: record}), (setback,), judged=(setback.move,))
 
 
 def free_lane(verification: Verification[Recovering]) -> Review:
@@ -175,7 +176,8 @@ def pass_verification(verification: PendingVerification) -> Review:
         + Upkeep(reports=(line,))
     )
     succeeded = verification.proof is not None and not _has_had_a_setback(verification)
-    return Review(upkeep, succeeded=succeeded, verified=record)
+    judged = (verification.move_with_successor,)
+    return Review(upkeep, succeeded=succeeded, verified=record, judged=judged)
 
 
 def _has_had_a_setback(verification: AnyVerification) -> bool:

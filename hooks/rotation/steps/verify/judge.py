@@ -1,51 +1,43 @@
 """Judges the evidence of a verification: which workloads are broken, and whether the new nodes are to blame.
 
-These are the rules that lead to a halt. They change nothing themselves. :mod:`hooks.rotation.health.evidence`
-examines the single Pods for them, and :mod:`hooks.rotation.steps.setbacks` records their results.
+These are the rules by which one rotation alone leads to a halt. They change nothing themselves.
+:mod:`hooks.rotation.health.evidence` examines the single Pods for them, and
+:mod:`hooks.rotation.steps.setbacks` records their results.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from itertools import combinations
 
 from hooks.rotation.context import View
-from hooks.rotation.health.evidence import fails_on_new_node, got_no_node, recovered_only_elsewhere
+from hooks.rotation.health.evidence import (
+    fails_on_new_node,
+    got_no_node,
+    has_own_fault,
+    recovered_only_elsewhere,
+)
 from hooks.rotation.health.recovery import (
     has_scaled_down,
     is_progressing,
     is_stuck,
     pods_after_move,
     quote_cause,
+    time_to_recover,
 )
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Broken, Failures, Move, Workload
-from hooks.rotation.state.records import time_to_recover
-from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.steps.verify.review import Setback
 from hooks.rotation.steps.verify.successor import successor_has_failed, with_successor
 
 
-def counts_as_failure(
-    setback: Setback, earlier: Failures | None, suspects: Sequence[Broken]
-) -> bool:
-    """Return whether the setback is a failed verification, which counts towards ``failureThreshold``.
-
-    ``suspects`` are the workloads that rotations have broken since the last success, including this one's.
-    """
+def counts_as_failure(setback: Setback, earlier: Failures | None) -> bool:
+    """Return whether the setback is a failed verification, which counts towards ``failureThreshold``."""
     if setback.blames_nodes:
         return True
     # The new nodes have failed before, and nothing has shown since that they work.
-    if earlier is not None:
-        return True
-    # One workload can break by itself. Two that have nothing else in common point to the new nodes.
-    return _any_unrelated(suspects)
-
-
-def _any_unrelated(broken: Sequence[Broken]) -> bool:
-    return any(set(one.groups).isdisjoint(other.groups) for one, other in combinations(broken, 2))
+    return earlier is not None and any(each.suspect for each in setback.broken)
 
 
 def unproven_successor_has_failed(view: View, move: Move) -> bool:
@@ -121,6 +113,7 @@ def judge_stall(view: View, safety: Safety, record: Move) -> Setback | None:
 
 def _describe(reader: Reader, move: Move, workload: Workload) -> Broken:
     pods = pods_after_move(reader, move, workload)
-    groups = tuple(sorted(workloads_of(pods, budgets_of(reader, pods))))
+    unready = [pod for pod in pods if not pod.ready]
+    is_explained = bool(unready) and all(has_own_fault(pod, move) for pod in unready)
     cause = quote_cause(reader, workload, pods)
-    return Broken(workload, move.claim, move.started, cause, groups, suspect=True)
+    return Broken(workload, move.claim, move.started, cause, suspect=not is_explained)

@@ -12,12 +12,11 @@ from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import belongs_to
 from hooks.rotation.health.evidence import lags_during_drain
-from hooks.rotation.health.recovery import is_stuck
+from hooks.rotation.health.recovery import is_stuck, time_to_recover
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Move, Workload
-from hooks.rotation.state.records import time_to_recover
 from hooks.rotation.steps.verify.actions import continue_without
 from hooks.rotation.steps.verify.judge import judge_overdue
 from hooks.rotation.steps.verify.review import Review

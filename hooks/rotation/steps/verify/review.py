@@ -32,6 +32,8 @@ class Review:
     """Whether a rotation has just shown that new nodes can run workloads."""
     verified: Move | None = None
     """The record of a rotation whose verification has just ended without a failure."""
+    judged: tuple[Move, ...] = ()
+    """The rotations that have just passed or had a setback, with the workloads that the verdict covers."""
 
     def __add__(self, other: Review) -> Review:
         return Review(
@@ -39,4 +41,5 @@ class Review:
             self.setbacks + other.setbacks,
             self.succeeded or other.succeeded,
             self.verified or other.verified,
+            self.judged + other.judged,
         )

@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.checks.guards import is_being_removed
 from hooks.rotation.context import View
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Move
+
+_SPOT: Final = "spot"
+_NOTICING_A_RECLAIM: Final = timedelta(minutes=4)
+"""Twice the interval at which Karpenter deletes the NodeClaims whose instances are gone."""
 
 
 def with_successor(view: View, safety: Safety, move: Move) -> Move:
@@ -46,4 +52,14 @@ def successor_is_not_ready(view: View, move: Move) -> bool:
     node = view.reader.node(move.successor)
     if node is None or node.ready:
         return False
-    return not is_being_removed(node, view.claim_of(node))
+    claim = view.claim_of(node)
+    if is_being_removed(node, claim):
+        return False
+    # Without an interruption queue, Karpenter learns of a reclaimed spot instance only minutes later.
+    if (
+        claim is not None
+        and claim.capacity_type == _SPOT
+        and isinstance(node.ready_since, datetime)
+    ):
+        return view.now - node.ready_since >= _NOTICING_A_RECLAIM
+    return True

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Final, Generic, TypeVar
 
 from hooks.rotation.context import View
-from hooks.rotation.health.recovery import has_relapsed
+from hooks.rotation.health.recovery import has_relapsed, startup_allowance
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
@@ -24,7 +24,6 @@ from hooks.rotation.model.verification import (
     phase_of,
 )
 from hooks.rotation.selection.candidates import is_pressed_for_time
-from hooks.rotation.state.records import startup_allowance
 from hooks.rotation.steps.verify import actions
 from hooks.rotation.steps.verify.context import AnyVerification, PendingVerification, Verification
 from hooks.rotation.steps.verify.judge import (

@@ -1,0 +1,53 @@
+"""Parsing of what the kubelet reports about containers that do not run, or that it has restarted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+
+from hooks.protocol.core_shapes import ResourceStatus
+from hooks.rotation.model.durations import NEVER, elapsed, parse_timestamp
+from hooks.rotation.model.pods import STARTING_REASONS, Crash
+
+
+def waiting_reason(states: Iterable[ResourceStatus]) -> str:
+    """Return the reason and the message of a container that is waiting, or "". An error comes first."""
+    waits = ((state.get("state") or {}).get("waiting") for state in states)
+    reasons = (": ".join(filter(None, (w.get("reason"), w.get("message")))) for w in waits if w)
+    return min(reasons, key=lambda reason: reason in STARTING_REASONS, default="")
+
+
+def last_crash(states: Iterable[ResourceStatus], pod_created: str | None) -> Crash | None:
+    """Return the crash of the container that was restarted last, or None if no container has crashed."""
+    crashes = [crash for state in states if (crash := _crash_of(state, pod_created))]
+    return max(crashes, key=lambda crash: crash.restarted or NEVER, default=None)
+
+
+def _crash_of(status: ResourceStatus, pod_created: str | None) -> Crash | None:
+    last_run = (status.get("lastState") or {}).get("terminated") or {}
+    restarts = status.get("restartCount") or 0
+    if not last_run and not restarts:
+        return None
+    state = status.get("state") or {}
+    # An init container that has succeeded in the end will not run again.
+    if (state.get("terminated") or {}).get("exitCode") == 0:
+        return None
+    running_since = (state.get("running") or {}).get("startedAt")
+    # The kubelet loses the last run when the container is garbage-collected.
+    began = _first_time(last_run.get("startedAt"), pod_created)
+    ended = _first_time(last_run.get("finishedAt"), running_since, pod_created)
+    if began is None or ended is None:
+        return None
+    how = "was restarted"
+    if last_run:
+        reason = last_run.get("reason") or "no reason"
+        how = f"last terminated with {reason} (exit code {last_run.get('exitCode')})"
+    restarted = (_first_time(running_since) or ended) if "running" in state else None
+    description = f"container {status.get('name')} {how}"
+    return Crash(description, restarts, elapsed(began, ended), restarted)
+
+
+def _first_time(*texts: str | None) -> datetime | None:
+    times = map(parse_timestamp, texts)
+    # The runtime reports the start of a container that it could not start as the year 1970.
+    return next((at for at in times if isinstance(at, datetime) and at.timestamp() > 0), None)

@@ -1,0 +1,136 @@
+"""Decides whether the Pods that earlier rotations moved allow another node to be drained.
+
+:mod:`hooks.rotation.health.moved_pods` finds the Pods that fail, and :mod:`hooks.rotation.steps.watch` halts
+the NodePool.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.checks.hazards import health_unknown
+from hooks.rotation.health.moved_pods import Failure, find_failures
+from hooks.rotation.health.recovery import quote_pod
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Move
+from hooks.rotation.state.halt import halt_of
+
+_REST_OF_THE_WINDOW: Final = timedelta(hours=12)
+"""How long after a rotation several failing workloads stop all drains, even that of an expiring node."""
+_LONGEST_OBSERVATION: Final = timedelta(hours=1)
+
+
+def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[Failure]:
+    """Return the failing Pods for which the policy can postpone a drain."""
+    # During a halt, only the trial is rotated, and its purpose is to repair such Pods.
+    if not policy.safety.enforce or halt_of(pool, policy) is not None:
+        return []
+    return find_failures(reader, pool, policy.safety, now)
+
+
+def blocker_of_any_drain(
+    policy: Policy, reader: Reader, pool: Pool, now: datetime
+) -> StartBlocker | None:
+    """Return why no rotation may start or delete its node now, or None if the moved Pods allow it."""
+    try:
+        failures = failures_under(policy, reader, pool, now)
+    except ReadTimeoutError:
+        raise
+    except ReadError as error:
+        return StartBlocker(Reason.HEALTH_UNKNOWN, detail=describe_read_error(error))
+    if evidence := evidence_for_a_halt(failures, pool, policy.safety, now):
+        until = add_clamped(now, _REST_OF_THE_WINDOW)
+        return _blocker(evidence[0], until, "The new nodes appear to be faulty")
+    for failure in failures:
+        if now < failure.lasting_from:
+            time = format_timestamp(failure.lasting_from)
+            consequence = f"No node is drained until the Pod has recovered, or until {time}"
+            return _blocker(failure, failure.lasting_from, consequence)
+    recent = [each for each in failures if now - each.rotation.started < _REST_OF_THE_WINDOW]
+    if _count_workloads(recent) > 1:
+        until = add_clamped(min(each.rotation.started for each in recent), _REST_OF_THE_WINDOW)
+        return _several_fail(recent, until)
+    return None
+
+
+def describe_read_error(error: ReadError) -> str:
+    """Return the message that no node is drained, because the moved Pods cannot be read."""
+    hazard = health_unknown("the workloads that earlier rotations moved", error)
+    return f"No node is drained, because {hazard.detail}. {hazard.reason.traits.event_advice}"
+
+
+def blocker_while_there_is_time(
+    failures: Sequence[Failure], pool: Pool, running: Sequence[Move], now: datetime
+) -> StartBlocker | None:
+    """Return why a rotation should not start unless a node would otherwise expire, or None.
+
+    ``failures`` have passed :func:`blocker_of_any_drain`. ``running`` are the other lanes' rotations.
+    """
+    # A registry can be down for days. But two workloads can also just be broken, and stay so for ever.
+    if _count_workloads(failures) > 1 and pool.is_under_suspicion:
+        return _several_fail(failures, None)
+    counted = [each for each in failures if each.counts_at(now)]
+    if not counted:
+        return None
+    # One more failing workload halts the NodePool. No third node should be drained before that can show.
+    consequence = "noderotation rotates one node at a time while this lasts"
+    if running:
+        return _blocker(counted[0], None, consequence)
+    time_to_fail = max(e.pod.last_crash.ran if e.pod.last_crash else ZERO for e in counted)
+    ends = (each.completed or each.started for each in pool.watch.rotations)
+    until = add_clamped(max(ends, default=now), min(2 * time_to_fail, _LONGEST_OBSERVATION))
+    return _blocker(counted[0], until, consequence) if now < until else None
+
+
+def evidence_for_a_halt(
+    failures: Sequence[Failure], pool: Pool, safety: Safety, now: datetime
+) -> list[Failure]:
+    """Return the failures that together show that the new nodes are faulty, or an empty list.
+
+    That takes two workloads, or one workload on two nodes, from ``failureThreshold`` rotations.
+    """
+    # A rotation that is still in its lane gets its own verdict first.
+    watched = {rotation.claim for rotation in pool.watch.rotations}
+    by_image: dict[str, list[Failure]] = {}
+    for failure in failures:
+        rotation = failure.rotation
+        if failure.counts_at(now) and rotation.claim in watched:
+            by_image.setdefault(rotation.new.image if rotation.new else "", []).append(failure)
+    for same_image in by_image.values():
+        rotations = {failure.rotation.claim for failure in same_image}
+        if len(same_image) > 1 and len(rotations) >= safety.failure_threshold:
+            return same_image
+    return []
+
+
+def describe_moved_pod(failure: Failure) -> str:
+    """Return sentences that name a failing workload and its node, and that quote the cause."""
+    cause = quote_pod(failure.pod) or f"Pod {failure.pod.key} is not Ready"
+    return (
+        f"{failure.workload.title} is failing on the new Node {failure.pod.node_name} after the"
+        f" rotation of NodeClaim {failure.rotation.claim}. {cause}"
+    )
+
+
+def _count_workloads(failures: Sequence[Failure]) -> int:
+    return len({failure.workload.identity for failure in failures})
+
+
+def _several_fail(failures: Sequence[Failure], until: datetime | None) -> StartBlocker:
+    consequence = (
+        f"At least {_count_workloads(failures)} moved workloads are failing for an unknown reason, so"
+        " noderotation drains no further node for now"
+    )
+    return _blocker(failures[0], until, consequence)
+
+
+def _blocker(failure: Failure, until: datetime | None, consequence: str) -> StartBlocker:
+    detail = f"{describe_moved_pod(failure)}. {consequence}"
+    return StartBlocker(Reason.MOVED_PODS_FAILING, until, detail)

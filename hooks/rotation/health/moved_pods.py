@@ -1,0 +1,188 @@
+"""Examines again the Pods that earlier rotations have moved, because a bad image can show late or in part.
+
+The examination reads one list of Pods for each watched Node. It reads more only for a Pod that fails, so its
+cost grows neither with the NodePool nor with the number of workloads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+
+from hooks.rotation.health.controllers import read_pods, ready_pods_to_move, workload_of
+from hooks.rotation.health.evidence import lacks_an_object, may_lack_its_registry
+from hooks.rotation.health.recovery import is_newer, is_restarting, time_to_recover
+from hooks.rotation.health.revisions import revision_of
+from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+
+_OLDEST: Final = 2
+"""How many of the first rotations are watched. A fault that takes long to show shows there first."""
+_LATEST: Final = 3
+_MAX_FAILURES_PER_NODE: Final = 3
+_MAX_SIBLINGS: Final = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A moved Pod that fails or restarts on its new node, and has no known fault of its own."""
+
+    pod: Pod
+    workload: Workload
+    rotation: Move
+    """The rotation that moved Pods to the Pod's node."""
+    lasting_from: datetime
+    """From when the failure is more than a slow or bumpy start, or a single crash."""
+    blames_node: bool
+    """Whether the failure is evidence against the node's revision, once it is lasting."""
+
+    def counts_at(self, now: datetime) -> bool:
+        """Return whether the failure counts against the node's revision."""
+        return self.blames_node and self.lasting_from <= now
+
+
+def first_and_last(rotations: Sequence[Move]) -> list[Move]:
+    """Return the few rotations that are worth watching. ``rotations`` are sorted by their start."""
+    return [*rotations[:_OLDEST], *rotations[_OLDEST:][-_LATEST:]]
+
+
+def steady_pods(move: Move, pods: Sequence[Pod]) -> list[Pod]:
+    """Return the Pods whose workloads were healthy before the rotation, and still have the same version."""
+    # Some workloads always have Pods that are not Ready, such as standby replicas or Jobs that start.
+    steady = {each.identity for each in move.workloads if not (each.unready or each.finite)}
+    return [
+        pod
+        for pod in pods
+        if (workload := workload_of(pod)) is not None
+        and workload.identity in steady
+        and has_same_version(pod, move)
+    ]
+
+
+def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> list[Failure]:
+    """Return the failing Pods of the watched rotations, and of the rotations that are not verified yet."""
+    rotations = [*pool.watch.rotations, *_unverified_rotations(reader, pool)]
+    # A workload that already fails on one new node is not steady any more when its next Pod is moved.
+    versions = {version for rotation in rotations for version in rotation.versions.split(",")}
+    by_node: dict[str, Move] = {}
+    for rotation in rotations:
+        for node in rotation.hosts:
+            by_node.setdefault(node, rotation)
+    failures = []
+    for node, rotation in by_node.items():
+        found = _failures_on(reader, node, rotation, versions, safety, now)
+        failures += _one_for_each_workload(found)
+    return failures
+
+
+def _unverified_rotations(reader: Reader, pool: Pool) -> Iterator[Move]:
+    """Yield the lanes' drains and verifications in the form of watched rotations."""
+    draining = (lane.moving for lane in pool.active_lanes if lane.delete_decided)
+    verifying = (lane.pending_verification for lane in pool.lanes)
+    moves = [move for move in (*draining, *verifying) if move is not None and move.successor]
+    for move in first_and_last(sorted(moves, key=lambda move: (move.started, move.claim))):
+        versions = version_hashes(steady_pods(move, reader.pods_on(move.successor)))
+        yield replace(move, versions=versions, hosts=(move.successor,))
+
+
+def _one_for_each_workload(failures: Iterator[Failure]) -> list[Failure]:
+    found: dict[str, Failure] = {}
+    for failure in failures:
+        found.setdefault(failure.workload.title, failure)
+        if len(found) == _MAX_FAILURES_PER_NODE:
+            break
+    return list(found.values())
+
+
+def _failures_on(
+    reader: Reader,
+    node: str,
+    rotation: Move,
+    versions: Container[str],
+    safety: Safety,
+    now: datetime,
+) -> Iterator[Failure]:
+    pods = sorted(reschedulable_pods(reader.pods_on(node)), key=lambda pod: pod.key)
+    runs_workloads = any(not is_restarting(pod, now) for pod in ready_pods_to_move(pods))
+    for pod in (pod for pod in pods if is_failing(pod, now)):
+        workload = workload_of(pod)
+        if workload is None or version_hash(pod) not in versions or lacks_an_object(pod):
+            continue
+        lasting_from = add_clamped(
+            _failing_since(pod, now), time_to_recover(rotation, safety, workload)
+        )
+        has_error = pod.has_start_error or is_restarting(pod, now)
+        # A Pod without an error may just be starting, and a single crash may not repeat.
+        if not has_error and now < lasting_from:
+            continue
+        if pod.ready and not _keeps_restarting(pod, now) and lasting_from <= now:
+            continue
+        if _fails_on_old_node_too(reader, pod, workload, rotation, now):
+            continue
+        blames_node = _blames_node(pod, rotation, runs_workloads=runs_workloads)
+        yield Failure(pod, workload, rotation, lasting_from, blames_node)
+
+
+def is_failing(pod: Pod, now: datetime) -> bool:
+    """Return whether the Pod is not Ready, or is Ready only between two crashes."""
+    return not pod.deleting and (not pod.ready or is_restarting(pod, now))
+
+
+def _keeps_restarting(pod: Pod, now: datetime) -> bool:
+    return pod.last_crash is not None and pod.last_crash.restarts > 1 and is_restarting(pod, now)
+
+
+def _failing_since(pod: Pod, now: datetime) -> datetime:
+    # Each restart changes the Ready condition, so that does not show when a crash loop began.
+    from_the_start = pod.phase == "Pending" or _keeps_restarting(pod, now)
+    times = (pod.created,) if from_the_start else (pod.ready_since, pod.created)
+    return next((at for at in times if isinstance(at, datetime)), now)
+
+
+def _blames_node(pod: Pod, rotation: Move, *, runs_workloads: bool) -> bool:
+    if may_lack_its_registry(pod):
+        return False
+    if not runs_workloads:
+        return True
+    # A Pod that waits without an error can lack a volume's Secret, which only its Events show.
+    if pod.phase == "Pending" and not pod.has_start_error and pod.last_crash is None:
+        return False
+    # The node works for other Pods, so it is to blame only if it differs from the Pod's old node.
+    return rotation.changes_revision
+
+
+def _fails_on_old_node_too(
+    reader: Reader, pod: Pod, workload: Workload, rotation: Move, now: datetime
+) -> bool:
+    """Return whether another Pod of the workload fails on a node that lacks what is being rolled out."""
+    if rotation.new is None or rotation.new == rotation.old:
+        return False
+    siblings: Sequence[Pod] = ()
+    with suppress(ListTooLongError):
+        siblings = read_pods(reader, workload)
+    # A Pod that is only starting on an old node explains nothing.
+    failing = (
+        other
+        for other in siblings
+        if is_restarting(other, now)
+        or other.has_start_error
+        or (not other.ready and not is_newer(other, rotation.started))
+    )
+    for node in sorted({other.node_name for other in failing} - {"", pod.node_name})[
+        :_MAX_SIBLINGS
+    ]:
+        revision = revision_of(reader, reader.node(node))
+        if revision is not None and (
+            revision == rotation.old or revision.image != rotation.new.image
+        ):
+            return True
+    return False

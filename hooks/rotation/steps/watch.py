@@ -1,0 +1,231 @@
+"""Keeps a revision under watch while it is rolled out, and halts the NodePool if its Pods fail there.
+
+The NodePool's ``watched`` annotation names a few earlier rotations with their new Nodes and the versions of
+their workloads. :mod:`hooks.rotation.checks.failing_pods` examines those Pods before each start and delete.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from typing import Final
+
+from hooks.rotation.checks.failing_pods import (
+    describe_moved_pod,
+    describe_read_error,
+    evidence_for_a_halt,
+    failures_under,
+)
+from hooks.rotation.context import View
+from hooks.rotation.health.controllers import read_health, workload_of
+from hooks.rotation.health.evidence import new_claims
+from hooks.rotation.health.moved_pods import Failure, first_and_last, steady_pods
+from hooks.rotation.health.recovery import is_newer, quote_pod
+from hooks.rotation.health.versions import joined_versions, version_hashes
+from hooks.rotation.model.decision import POLL_DELAY, Decision, Step, Upkeep
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import ReadError, ReadTimeoutError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import NOTHING_WATCHED, Broken, Failures, Move, Watch, Workload
+from hooks.rotation.model.verification import FinishedRotation
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.reports.events import event_about, event_name, with_period
+from hooks.rotation.steps.halt import first_deadline
+from hooks.rotation.steps.verify.review import Review
+
+_MAX_AGE: Final = timedelta(days=8)
+"""How long a rotation is watched at most. That reaches the next window of a weekly schedule."""
+_MAX_HOSTS: Final = 3
+_MAX_FAILING: Final = 5
+"""How many rotations stay under watch because their Pods fail, unless ``failureThreshold`` is higher."""
+_MAX_EVENTS: Final = 5
+_BLOCKED: Final = frozenset({Reason.MOVED_PODS_FAILING, Reason.HEALTH_UNKNOWN})
+_DEGRADED: Final = frozenset({Reason.DISRUPTION_NOT_ALLOWED, Reason.WORKLOAD_DEGRADED})
+
+
+@dataclass(frozen=True, slots=True)
+class WatchReview:
+    """What one sync found out about the watched rotations."""
+
+    watch: Watch
+    """The record to store."""
+    halt: Failures | None = None
+    """The failed rotations, if the moved Pods show that the new nodes are faulty."""
+    upkeep: Upkeep = field(default_factory=Upkeep)
+
+
+def review_watch(
+    view: View, policy: Policy, decision: Decision, review: Review, broken: Sequence[Broken]
+) -> WatchReview:
+    """Add the rotations that this sync has judged to the watch, and examine the Pods if a drain is next.
+
+    ``broken`` are the workloads that have not recovered from their rotations.
+    """
+    watch = _updated(view, policy, review, [each for each in broken if each.suspect])
+    is_drain_next = decision.reason in _BLOCKED or decision.step is Step.START
+    # A workload that fails on the new nodes can make all remaining nodes wait, which must not hide it.
+    is_degraded = decision.reason in _DEGRADED and bool(watch.rotations)
+    if not (review.setbacks or is_drain_next or is_degraded):
+        return WatchReview(watch)
+    pool = replace(view.pool, watch=watch)
+    try:
+        # The check before the start or the delete has usually read the same Pods in this sync.
+        failures = failures_under(policy, view.reader, pool, view.now)
+        evidence = evidence_for_a_halt(failures, pool, policy.safety, view.now)
+        if evidence:
+            return WatchReview(NOTHING_WATCHED, halt=_failures_of(view, evidence))
+    except ReadTimeoutError:
+        return WatchReview(watch)
+    except ReadError as error:
+        return WatchReview(watch, upkeep=Upkeep(events=(_read_error_event(view, error),)))
+    failing = {failure.rotation.claim for failure in failures}
+    watch = replace(watch, failing=tuple(e.claim for e in watch.rotations if e.claim in failing))
+    # A broken workload has had its own Warning.
+    reported = {each.workload.identity for each in broken}
+    news = [each for each in failures if each.workload.identity not in reported][:_MAX_EVENTS]
+    upkeep = Upkeep(events=tuple(_failure_event(view, each) for each in news))
+    if decision.reason is Reason.MOVED_PODS_FAILING:
+        # Changes to Pods cause no sync.
+        upkeep += Upkeep(resync_after=POLL_DELAY * 3)
+    return WatchReview(watch, upkeep=upkeep)
+
+
+# --- The record. ---
+
+
+def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Broken]) -> Watch:
+    suspects = {each.claim for each in suspected}
+    stored = view.pool.watch
+    by_claim = {each.claim: each for each in stored.rotations}
+    for move in review.judged:
+        if move.changes_revision or move.claim in suspects:
+            by_claim[move.claim] = _to_watch(view, move, by_claim.get(move.claim))
+    # A release without the watch has recorded only the broken workloads, which must not be forgotten.
+    unwatched = [each for each in suspected if each.claim not in by_claim]
+    for setback in review.setbacks[:1]:
+        revision = setback.move.new or setback.move.old
+        for each in unwatched[-_MAX_FAILING:]:
+            move = Move(each.claim, each.started, (each.workload,), old=revision, new=revision)
+            by_claim[each.claim] = _to_watch(view, move, by_claim.get(each.claim))
+    rotations = [each for each in by_claim.values() if _is_worth_watching(view, each, suspects)]
+    rotations.sort(key=lambda each: (each.started, each.claim))
+    failing = [e for e in rotations if e.claim in stored.failing or e.claim in suspects]
+    failing = failing[-max(_MAX_FAILING, policy.safety.failure_threshold) :]
+    kept = {each.claim for each in (*failing, *first_and_last(rotations))}
+    return Watch(
+        tuple(each for each in rotations if each.claim in kept),
+        tuple(each.claim for each in failing),
+    )
+
+
+def _to_watch(view: View, move: Move, earlier: Move | None) -> Move:
+    """Return what the watch stores about a rotation. ``earlier`` is from its previous verdict, if any."""
+    try:
+        moved = _moved_to_new_nodes(view, move)
+    except ReadError:
+        # What the rotation has recorded is less exact, but keeps the successor under watch.
+        hosts = [move.successor]
+        versions = move.versions
+    else:
+        # The node of a Pod that is not Ready goes first, so that it is watched even among many nodes.
+        counts = Counter(pod.node_name for pod in moved)
+        unready = {pod.node_name for pod in moved if not pod.ready}
+        hosts = sorted(counts, key=lambda node: (node not in unready, -counts[node], node))
+        versions = version_hashes(_first_of_each_workload(steady_pods(move, moved)))
+    if earlier is not None:
+        hosts = list(dict.fromkeys((*earlier.hosts, *hosts)))
+        versions = joined_versions((*earlier.versions.split(","), *versions.split(",")))
+    return replace(
+        FinishedRotation.of(move).to_record(),
+        startups=move.startups,
+        versions=versions,
+        hosts=tuple(hosts[:_MAX_HOSTS]),
+    )
+
+
+def _moved_to_new_nodes(view: View, move: Move) -> list[Pod]:
+    """Return the Pods that were created since the rotation started, and that are on new nodes."""
+    new_nodes = {claim.node_name for claim in new_claims(view.obs.claims, move)} - {""}
+    pods: dict[str, Pod] = {}
+    for workload in move.workloads:
+        health = read_health(view.reader, workload)
+        # The Pods of a large workload are not listed, so those on the successor stand for all.
+        is_large = health.size > 0 and not health.pods and move.successor
+        for pod in view.reader.pods_on(move.successor) if is_large else health.pods:
+            pods[pod.key] = pod
+    return [p for p in pods.values() if p.node_name in new_nodes and is_newer(p, move.started)]
+
+
+def _first_of_each_workload(pods: Sequence[Pod]) -> list[Pod]:
+    # A release that follows the graceful drain's restart inherits the restart's annotation, but its Pods
+    # are created later.
+    first: dict[Workload | None, Pod] = {}
+    for pod in sorted(pods, key=lambda pod: (pod.created, pod.key)):
+        first.setdefault(workload_of(pod), pod)
+    return list(first.values())
+
+
+def _is_worth_watching(view: View, rotation: Move, suspects: Container[str]) -> bool:
+    claims = [claim for claim in view.obs.claims if not claim.deleting]
+    if view.now - rotation.started > _MAX_AGE:
+        return False
+    if not any(claim.node_name in rotation.hosts for claim in claims):
+        return False
+    if rotation.claim in suspects:
+        return True
+    if not rotation.changes_revision:
+        return False
+    # The rollout is over when no node is left to replace.
+    return any(c.drifted or c.revision == rotation.old != rotation.new for c in claims)
+
+
+# --- The reports. ---
+
+
+def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
+    """Return the record of the halt for the failures that together show that the new nodes are faulty."""
+    first = min((each.rotation for each in evidence), key=lambda rotation: rotation.started)
+    last = max(evidence, key=lambda each: each.rotation.started)
+    workloads = {each.workload.identity: each.workload for each in evidence}
+    # Only workloads whose Pods were all Ready are watched.
+    wanted = (
+        each._replace(ready=read_health(view.reader, each).size) for each in workloads.values()
+    )
+    move = replace(
+        FinishedRotation.of(last.rotation).to_record(),
+        workloads=tuple(wanted),
+        successor=last.pod.node_name,
+        # Pods that were created since then count as moved.
+        started=first.started,
+        # The old node of a later rotation may already have had the bad image.
+        old=first.old,
+    )
+    claim = next((c for c in view.obs.claims if c.node_name == move.successor), None)
+    return Failures(
+        count=len({each.rotation.claim for each in evidence}),
+        at=view.now.replace(microsecond=0),
+        move=move,
+        instance_type="" if claim is None else claim.instance_type,
+        deadline=first_deadline(view),
+        cause=quote_pod(last.pod),
+    )
+
+
+def _failure_event(view: View, failure: Failure) -> EmitEvent:
+    reason = Reason.MOVED_PODS_FAILING
+    # A later report of the same Pod can quote more, such as the second crash.
+    is_lasting = str(failure.lasting_from <= view.now)
+    name = event_name(
+        view.pool.uid, reason, failure.rotation.claim, failure.workload.title, is_lasting
+    )
+    note = f"{describe_moved_pod(failure)}. Check whether the Pod fails only on new nodes."
+    return event_about(view.pool, name, reason, note, view.now)
+
+
+def _read_error_event(view: View, error: ReadError) -> EmitEvent:
+    reason = Reason.HEALTH_UNKNOWN
+    name = event_name(view.pool.uid, reason, view.now.date().isoformat())
+    return event_about(view.pool, name, reason, with_period(describe_read_error(error)), view.now)
