@@ -75,8 +75,7 @@ spec:
           expr: |
             max by (nodepool) (noderotation_in_progress - noderotation_waiting_drains + noderotation_verifying)
             or
-            last_over_time(nodepool:noderotation_running:last[1h])
-              unless on () sum(rate(noderotation_hook_duration_seconds_count{hook="/sync/nodepool",status="200"}[5m])) > 0
+            last_over_time(nodepool:noderotation_running:last[1h]) unless on () noderotation_in_progress
 
     - name: noderotation.alerts
       interval: 1m
