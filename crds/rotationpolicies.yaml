@@ -450,7 +450,7 @@ spec:
                     A node is not rotated while it runs a Pod that runs to completion, such as a Job's Pod,
                     unless the node is about to expire. noderotation closes such a node to new Pods with a
                     NoSchedule taint, so that its Jobs come to an end. Without this section, the node is
-                    closed only during a maintenance window, as with closeBefore: 0s.
+                    not closed before a maintenance window, as with closeBefore: 0s.
                   type: object
                   properties:
                     enabled:

@@ -241,6 +241,8 @@ TRUE: Final = "true"
 
 WORKLOAD_LABEL: Final = PREFIX + "workload"
 """Pods of one namespace with the same value of this label count as one workload."""
+AWAIT_LABEL: Final = PREFIX + "await"
+"""With the value ``"false"``, no rotation waits for the Pod to finish."""
 
 # --- Annotations on a Deployment whose only Pod is replaced before it is evicted. ---
 DRAIN_PREFIX: Final = "graceful-drain.stonal.com/"
@@ -388,6 +390,7 @@ PRE_PULL_FAILED: Final = "PrePullFailed"
 PRE_PULL_SKIPPED: Final = "PrePullSkipped"
 PRE_PULL_UNAVAILABLE: Final = "PrePullUnavailable"
 HISTORY_UNAVAILABLE: Final = "HistoryUnavailable"
+JOB_NOT_FINISHING: Final = "JobNotFinishing"
 NODE_CLOSED: Final = "NodeClosed"
 NODE_REOPENED: Final = "NodeReopened"
 SURGE_ENLARGED: Final = "SurgeEnlarged"

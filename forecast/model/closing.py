@@ -31,7 +31,7 @@ def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reaso
     waits = {}
     for claim in obs.claims:
         if policy.closes_ahead and awaited_pods(
-            policy.jobs or Jobs(), fleet.pods_on(claim.node_name)
+            policy.jobs or Jobs(), fleet.pods_on(claim.node_name), obs.now
         ):
             near = fleet.with_pdbs_for_node(claim.node_name)
             found = (
@@ -55,7 +55,8 @@ def without_short_jobs(
         rest[name] = tuple(
             pod
             for pod in fleet.pods_on(name)
-            if not is_awaited(jobs, pod) or expected_end(fleet, pod, obs.now, job_time) > end
+            if not is_awaited(jobs, pod, obs.now)
+            or expected_end(fleet, pod, obs.now, job_time) > end
         )
     return replace(fleet, pods={**fleet.pods, **rest}) if rest else fleet
 
@@ -119,7 +120,7 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     jobs = (policy and policy.jobs) or Jobs()
     claims = {claim.node_name: claim.name for claim in obs.claims}
     for node in (node for node in obs.nodes if node.closed):
-        pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name)))
+        pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
         yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)
 
 

@@ -22,6 +22,7 @@ from hooks.rotation.checks.drain_blockers import (
     do_not_disrupt_blocker,
     pods_to_drain,
 )
+from hooks.rotation.checks.jobs import is_expected_to_finish
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -79,7 +80,7 @@ class Evictions:
             near = fleet.pdbs_near((pod,)) if is_drained else ()
             pdbs = [self._settled(pdb) for pdb in near if pdb_selects_pod(pdb, pod)]
             finishes = NEVER
-            if pod.runs_to_completion:
+            if is_expected_to_finish(pod, now):
                 finishes = expected_end(fleet, pod, now, self._job_time)
             until = moves_from = now
             if blocker := do_not_disrupt_blocker(pod, now):

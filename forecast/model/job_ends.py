@@ -56,7 +56,9 @@ def longest_protected_job(
 
     This is a suitable ``jobs.closeBefore``. The result is zero if the NodePool runs no such Job.
     """
-    pods = (pod for c in obs.claims for pod in awaited_pods(Jobs(), fleet.pods_on(c.node_name)))
+    pods = (
+        pod for c in obs.claims for pod in awaited_pods(Jobs(), fleet.pods_on(c.node_name), obs.now)
+    )
     durations = (
         expected_end(fleet, pod, obs.now, rest)
         - (min(pod.started, obs.now) if isinstance(pod.started, datetime) else obs.now)

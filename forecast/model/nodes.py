@@ -25,6 +25,7 @@ from hooks.rotation.checks.drain_blockers import (
     pdbs_after_failover,
 )
 from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.checks.jobs import is_expected_to_finish
 from hooks.rotation.checks.start import NODE_CHECKS
 from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_pods
 from hooks.rotation.model.blockers import StartBlocker
@@ -100,7 +101,7 @@ def existing_nodes_of(
         jobs = {
             pod.key: (pod, expected_end(fleet, pod, obs.now, job_time))
             for pod in pods
-            if pod.runs_to_completion
+            if is_expected_to_finish(pod, obs.now)
         }
         if jobs:
             budgets = pdbs_after_failover(fleet, policy.safety, pods)

@@ -22,7 +22,7 @@ from forecast.model.obstacles import (
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
 from hooks.rotation.checks.drain_blockers import pods_to_drain
-from hooks.rotation.checks.jobs import is_awaited
+from hooks.rotation.checks.jobs import cannot_start, is_awaited
 from hooks.rotation.health.groups import peers_of
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.nodes import Claim
@@ -295,20 +295,22 @@ def _eviction_risks(replica: Replica, *, is_planned: bool) -> Iterator[tuple[str
         yield code, f"is blocked by {replica.lasting_blocker}"
 
 
-def is_let_finish(policy: Policy | None, move: PodMove) -> bool:
+def is_let_finish(policy: Policy | None, move: PodMove, now: datetime) -> bool:
     """Return whether the rotation of a node waits until its Pod that runs to completion has finished."""
     replica = move.replica
-    if policy is None or move.drain.life.rotation is None:
+    if policy is None or move.drain.life.rotation is None or cannot_start(replica.pod, now):
         return False
     is_protected = replica.lasting_blocker or replica.exhausted_budget
     if policy.safety.enforce and (is_protected or protection_period(replica.pod)):
         return True
     is_forced = move.drain.life.rotation.last_chance
-    return bool(policy.jobs and is_awaited(policy.jobs, replica.pod) and not is_forced)
+    return bool(policy.jobs and is_awaited(policy.jobs, replica.pod, now) and not is_forced)
 
 
 def _may_interrupt(fleet: Fleet, plan: Plan, policy: Policy | None, move: PodMove) -> bool:
-    if move.left is None or is_let_finish(policy, move):
+    if move.left is None or is_let_finish(policy, move, plan.now):
+        return False
+    if cannot_start(move.replica.pod, plan.now):
         return False
     # Only a limit or the user's own estimate shows that the Pod finishes in time. A guess does not.
     pod = move.replica.pod

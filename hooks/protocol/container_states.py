@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from hooks.protocol.core_shapes import ResourceStatus
+from hooks.protocol.core_shapes import PodSpec, PodStatus, ResourceStatus
 from hooks.rotation.model.durations import NEVER, elapsed, parse_timestamp
 from hooks.rotation.model.pods import STARTING_REASONS, Crash
 
@@ -51,3 +51,29 @@ def _first_time(*texts: str | None) -> datetime | None:
     times = map(parse_timestamp, texts)
     # The runtime reports the start of a container that it could not start as the year 1970.
     return next((at for at in times if isinstance(at, datetime) and at.timestamp() > 0), None)
+
+
+def idle_since(spec: PodSpec, status: PodStatus, created: str | None) -> datetime | None:
+    """Return since when a Pending Pod has run no container other than sidecars, or None if it runs one."""
+    if status.get("phase") != "Pending":
+        return None
+    sidecars = {
+        container.get("name")
+        for container in spec.get("initContainers") or ()
+        if container.get("restartPolicy") == "Always"
+    }
+    # A Pod without any status of its containers may have been scheduled only a moment ago.
+    fallback = created if status.get("containerStatuses") else None
+    times = [parse_timestamp(status.get("startTime") or fallback)]
+    for container in (
+        *(status.get("initContainerStatuses") or ()),
+        *(status.get("containerStatuses") or ()),
+    ):
+        if container.get("name") in sidecars:
+            continue
+        state = container.get("state") or {}
+        if state.get("running") is not None:
+            return None
+        # An init container may have worked for hours, so the wait counts from its end.
+        times.append(parse_timestamp((state.get("terminated") or {}).get("finishedAt")))
+    return max((time for time in times if isinstance(time, datetime)), default=None)

@@ -21,7 +21,7 @@ from hooks.protocol.common_fields import (
     parse_taints,
     transition_time,
 )
-from hooks.protocol.container_states import last_crash, waiting_reason
+from hooks.protocol.container_states import idle_since, last_crash, waiting_reason
 from hooks.protocol.core_shapes import (
     ContainerShape,
     DaemonSetShape,
@@ -226,6 +226,7 @@ def pod_from(shape: PodShape) -> Pod:
         last_crash=last_crash(states, meta.get("creationTimestamp")),
         rollout_restart=parse_timestamp(annotations.get("rollout_restart")),
         problem=waiting_reason(states),
+        idle_since=idle_since(spec, status, meta.get("creationTimestamp")),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)

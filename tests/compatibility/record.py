@@ -33,7 +33,9 @@ from tests.compatibility.surface.telling import TOLD, telling
 from tests.protocol.policies import good
 from tests.simulator.demo import runs as demo
 
-NOT_STORED: Final = frozenset({names.WORKLOAD_LABEL, names.DRAIN_ROLLOUT_TIMEOUT})
+NOT_STORED: Final = frozenset(
+    {names.WORKLOAD_LABEL, names.AWAIT_LABEL, names.DRAIN_ROLLOUT_TIMEOUT}
+)
 """The keys that only users write, and that no journey needs."""
 
 

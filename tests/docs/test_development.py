@@ -50,6 +50,7 @@ def test_the_page_about_the_rotation_lists_every_annotation() -> None:
         names.PREFIX,
         names.REPORTING_CONTROLLER,
         names.WORKLOAD_LABEL,
+        names.AWAIT_LABEL,
         # These two are on RotationRecords, which are no state of a rotation.
         names.OUTCOME_LABEL,
         names.NODE_AGE,

@@ -113,3 +113,23 @@ def test_closing_is_not_advised_for_a_job_that_outlasts_its_node() -> None:
     text = run("plan --all --for 3d", expire, pool(), A, job_pod("a", "", ran="288h")).stdout
     assert "1 node will expire" in text
     assert "set jobs.closeBefore to" not in text
+
+
+@pytest.mark.parametrize("jobs", [JOBS, {"closeBefore": "0s"}])
+def test_a_job_that_cannot_start_is_neither_awaited_nor_interrupted(jobs: Object) -> None:
+    job = job_pod("a", "", ran="72h")
+    state = {"waiting": {"reason": "ImagePullBackOff"}}
+    job["status"] |= {"phase": "Pending", "containerStatuses": [{"name": "app", "state": state}]}
+    plan = planned(policy(NIGHT, jobs=jobs), pool(), A, job)
+    assert (starts(plan), closings(plan), missed(plan)) == ("a 2 02:00", [""], {})
+    assert "JobInterrupted" not in [each["code"] for each in plan["findings"]]
+    job["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"] = "true"
+    assert missed(planned(policy(NIGHT, jobs=jobs), pool(), A, job)) == {}
+
+
+def test_the_status_says_how_to_exempt_a_pod_that_never_finishes_and_the_plan_follows() -> None:
+    job = job_pod("a", "", ran="960h")
+    due = policy(NIGHT), pool(), node("a", "20h")
+    assert "noderotation.io/await=false" in run("status", *due, job).stdout
+    job["metadata"]["labels"]["noderotation.io/await"] = "false"
+    assert starts(planned(policy(NIGHT), pool(), A, job)) == "a 2 02:00"

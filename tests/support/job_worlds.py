@@ -21,6 +21,20 @@ def job_pod(on: str, started: str = RECENTLY, name: str = "") -> Json:
     return pod
 
 
+def pending_job_pod(on: str, started: str, states: dict[str, Json]) -> Json:
+    """Return a Job's Pod with containers in these states. ``init`` and ``sidecar`` are init containers."""
+    pod = job_pod(on, started)
+    spec, status = pod["spec"], pod["status"]
+    spec |= {"containers": [], "initContainers": []}
+    status |= {"phase": "Pending", "containerStatuses": [], "initContainerStatuses": []}
+    for name, state in states.items():
+        kind = "initContainer" if name in {"init", "sidecar"} else "container"
+        restarts = {"restartPolicy": "Always"} if name == "sidecar" else {}
+        spec[f"{kind}s"].append({"name": name, **restarts})
+        status[f"{kind}Statuses"].append({"name": name, "state": state})
+    return pod
+
+
 def close(host: Json, since: str = RECENTLY) -> None:
     """Give the Node the marks of a closed Node."""
     host["metadata"]["labels"][names.CLOSED] = names.TRUE

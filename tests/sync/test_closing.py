@@ -16,11 +16,19 @@ from hooks.rotation.selection.closing_checks import MAX_NODE_READS
 from hooks.rotation.state.closed_nodes import close_change
 from hooks.rotation.state.node_marks import NodeChange
 from tests.support import pulls, scene
-from tests.support.job_worlds import RECENTLY, TAINT, busy, close, closed_nodes, job_pod
+from tests.support.job_worlds import (
+    RECENTLY,
+    TAINT,
+    busy,
+    close,
+    closed_nodes,
+    job_pod,
+    pending_job_pod,
+)
 from tests.support.live import BUDGET, NODE, POD, Json
 from tests.support.mishaps import Journey, Run
 from tests.support.surroundings import later
-from tests.support.workloads import replica
+from tests.support.workloads import protected, replica
 from tests.support.world import NOW, YOUNG, World, nodeclaim, placeholder, policy, workload
 
 BEFORE_THE_WINDOW = "2026-11-30T17:30:00Z"
@@ -100,6 +108,85 @@ def test_only_unfinished_pods_that_run_to_completion_and_selected_pods_are_await
     run = started(world)
     assert sync(run) == (["n0"] if awaited else [])
     assert (names.ACTIVE_ROTATION in run.cluster.notes()) is not awaited
+
+
+BACK_OFF = pulls.waiting("ImagePullBackOff", "Back-off pulling image")
+CREATING = pulls.waiting("ContainerCreating")
+INITIALIZING = pulls.waiting("PodInitializing")
+JUST_NOW = "2026-11-29T19:59:00Z"
+
+
+def _finished(at: str) -> Json:
+    return {"terminated": {"exitCode": 0, "reason": "Completed", "finishedAt": at}}
+
+
+@pytest.mark.parametrize(
+    ("started_at", "states", "awaited"),
+    [
+        (LONG_AGO, {"app": BACK_OFF}, False),
+        (RECENTLY, {"app": pulls.waiting("CreateContainerConfigError")}, False),
+        (LONG_AGO, {"app": CREATING}, False),
+        (LONG_AGO, {"init": BACK_OFF, "app": INITIALIZING}, False),
+        (LONG_AGO, {"init": pulls.waiting("CrashLoopBackOff"), "app": INITIALIZING}, False),
+        (LONG_AGO, {"init": _finished(LONG_AGO), "app": BACK_OFF}, False),
+        (LONG_AGO, {"sidecar": pulls.RUNNING, "app": BACK_OFF}, False),
+        (JUST_NOW, {"app": pulls.waiting("ErrImagePull")}, True),
+        (RECENTLY, {"app": CREATING}, True),
+        (LONG_AGO, {"init": pulls.RUNNING, "app": INITIALIZING}, True),
+        (LONG_AGO, {"init": _finished(JUST_NOW), "app": INITIALIZING}, True),
+        (LONG_AGO, {"app": pulls.RUNNING, "logger": BACK_OFF}, True),
+    ],
+)
+def test_a_pod_that_is_starting_is_awaited_and_one_that_cannot_start_is_not(
+    started_at: str, states: dict[str, Json], *, awaited: bool
+) -> None:
+    world = busy()
+    world.pods = [pending_job_pod("n0", started_at, states)]
+    run = started(world)
+    assert sync(run) == (["n0"] if awaited else [])
+    assert (names.ACTIVE_ROTATION in run.cluster.notes()) is not awaited
+
+
+@pytest.mark.parametrize("is_last_chance", [False, True])
+def test_a_protected_job_that_cannot_start_does_not_make_its_node_expire(
+    *, is_last_chance: bool
+) -> None:
+    world = busy()
+    if is_last_chance:
+        world.claims[0] = nodeclaim("n0", created="2026-11-15T21:00:00Z")
+    world.pods = [protected(pending_job_pod("n0", LONG_AGO, {"app": BACK_OFF}))]
+    run = started(world, "2026-11-29T20:35:00Z")
+    assert sync(run) == []
+    assert (names.ACTIVE_ROTATION in run.cluster.notes()) is is_last_chance
+
+
+@pytest.mark.parametrize("kind", ["Job", "AutoscalingListener"])
+def test_a_pod_that_never_finishes_gets_a_warning_whose_advice_exempts_it(kind: str) -> None:
+    world = busy(jobs={"podSelector": {}})
+    world.pods = [job_pod("n0", "2026-11-26T19:00:00Z"), job_pod("n0", LONG_AGO, "younger")]
+    world.pods[0]["metadata"]["ownerReferences"][0]["kind"] = kind
+    run = started(world)
+    assert sync(run, 3, seconds=30) == ["n0"]
+    (warning,) = (each for each in run.cluster.events.values() if each["type"] == "Warning")
+    assert warning["reason"] == "JobNotFinishing"
+    assert "Pod default/job-n0 started at 2026-11-26T19:00:00Z" in warning["note"]
+    assert (
+        "`kubectl label pod --namespace default job-n0 noderotation.io/await=false`"
+        in warning["note"]
+    )
+    del run.cluster.objects[POD]["default/younger"]
+    run.cluster.objects[POD]["default/job-n0"]["metadata"]["labels"] = {
+        "noderotation.io/await": "false"
+    }
+    sync(run, 2, seconds=30)
+    assert run.cluster.notes()[names.ACTIVE_ROTATION] == "n0"
+
+
+def test_a_job_that_has_run_for_a_day_gets_no_warning() -> None:
+    world = busy()
+    world.pods = [job_pod("n0", "2026-11-28T19:00:00Z")]
+    run = started(world)
+    assert (sync(run, 2), notes(run, "JobNotFinishing")) == (["n0"], [])
 
 
 def test_a_job_that_tolerates_every_taint_is_awaited_but_its_node_stays_open() -> None:
@@ -383,9 +470,35 @@ def test_a_node_is_reopened_once_and_keeps_its_other_taints(why: str) -> None:
     assert [why in note for note in notes(run, names.NODE_REOPENED)] == [True]
 
 
-def test_a_node_is_reopened_when_the_window_ends_and_closed_again_before_the_next() -> None:
-    run = started(busy(), "2026-11-29T21:59:00Z")
-    assert [sync(run, seconds=s) for s in (60, 19 * 3600 - 60, 60, 1)] == [["n0"], [], [], ["n0"]]
+@pytest.mark.parametrize("close_before", ["0s", "1h"])
+def test_a_node_whose_job_outlasts_the_window_stays_closed_until_the_next(
+    close_before: str,
+) -> None:
+    world = busy(jobs={"closeBefore": close_before})
+    world.pods.append(replica("web", "n0"))
+    run = started(world, "2026-11-29T21:59:00Z")
+    assert [sync(run, seconds=1800) for _ in range(2)] == [["n0"], ["n0"]]
+    del run.cluster.objects[POD]["default/job-n0"]
+    # A release during the day says nothing about the next window.
+    run.cluster.objects[BUDGET]["default/web"] = EXHAUSTED_PDB
+    sync(run, 2, seconds=3600)
+    del run.cluster.objects[BUDGET]["default/web"]
+    run.cluster.now = "2026-11-30T18:00:00Z"
+    assert (sync(run), taint_patches(run)) == (["n0"], 1)
+    assert run.cluster.notes()[names.ACTIVE_ROTATION] == "n0"
+
+
+def test_a_node_that_the_next_window_does_not_rotate_is_reopened_after_the_window() -> None:
+    world = busy()
+    world.claims[0] = nodeclaim("n0", created=YOUNG)
+    close(world.nodes[0])
+    assert sync(started(world, "2026-11-29T23:00:00Z")) == []
+
+
+def test_a_node_is_reopened_if_the_window_that_it_was_closed_for_is_excluded() -> None:
+    world = busy(exclusions=[{"start": "2026-11-30T17:00:00Z", "end": "2026-11-30T21:00:00Z"}])
+    close(world.nodes[0], "2026-11-30T17:00:00Z")
+    assert sync(started(world, BEFORE_THE_WINDOW)) == []
 
 
 def test_a_closed_node_whose_jobs_have_finished_stays_closed_until_the_window() -> None:

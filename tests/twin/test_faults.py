@@ -131,7 +131,6 @@ def test_a_faulty_node_without_a_ready_pod_is_replaced_as_soon_as_the_image_is_c
     assert_no_problems(none_of(run, BY_HAND))
 
 
-@KnownFailure("A Job that has never started is awaited like a running one.", "The Job's node").xfail
 def test_a_job_that_has_never_started_delays_no_rotation() -> None:
     run = run_of(app(catalogue.stuck_job), *singles(3), until=THURSDAY + 6 * HOUR)
     (job,) = run.before("Pod", MONDAY + THURSDAY, "stuck-job")
@@ -139,7 +138,6 @@ def test_a_job_that_has_never_started_delays_no_rotation() -> None:
     assert_no_problems([] if is_rotated else ["The Job's node was not rotated in its first window"])
 
 
-@KnownFailure("A closed node reopens each morning, so the nightly Job returns to it.", KILLED).xfail
 def test_a_job_that_runs_through_every_window_is_never_killed() -> None:
     run = run_of(*singles(1), app(catalogue.nightly_job, 16 * HOUR))
     assert_no_problems(none_of(run, KILLED, EXPIRED))

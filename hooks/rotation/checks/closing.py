@@ -90,7 +90,8 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     name = candidate.claim.name
     if is_at_limits(candidate.situation.pool, node):
         return ClosingCheck(AT_LIMITS)
-    rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs))
+    now = candidate.situation.now
+    rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs, now))
     is_rotating = candidate.situation.pool.lane_of(name).anchor == name
     obstacle = "" if is_rotating else _rotation_obstacle(rest, jobs)
     if obstacle:
@@ -104,20 +105,19 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
 class _WithoutAwaitedPods(CachingReader):
     """A reader that shows each Node as it will be when its Jobs have finished."""
 
-    def __init__(self, reader: Reader, jobs: Jobs) -> None:
+    def __init__(self, reader: Reader, jobs: Jobs, now: datetime) -> None:
         super().__init__(reader)
-        self.pods_on = partial(_other_pods, reader, jobs)
+        self.pods_on = partial(_other_pods, reader, jobs, now)
 
 
-def _other_pods(reader: Reader, jobs: Jobs, node: str) -> tuple[Pod, ...]:
-    return tuple(pod for pod in reader.pods_on(node) if not is_awaited(jobs, pod))
+def _other_pods(reader: Reader, jobs: Jobs, now: datetime, node: str) -> tuple[Pod, ...]:
+    return tuple(pod for pod in reader.pods_on(node) if not is_awaited(jobs, pod, now))
 
 
 def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     """Return why the node would be skipped even without its Jobs, or "" if it would be rotated."""
     node = candidate.node
     obs = candidate.situation.obs
-    safety = candidate.situation.policy.safety
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"the node is skipped for another reason ({blocker.counted_as})"
@@ -127,12 +127,22 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     has_placeholder = any(pod.node_name == node.name for pod in obs.placeholders)
     if has_placeholder or (node.surge_for not in {None, candidate.claim.name} and not node.avoided):
         return "the node replaces another node"
-    since = closed_since(node)
+    return _workload_obstacle(candidate, jobs)
+
+
+def _workload_obstacle(candidate: Candidate, jobs: Jobs) -> str:
+    """Return why the health of its workloads would get the node skipped, or ""."""
+    obs = candidate.situation.obs
+    safety = candidate.situation.policy.safety
+    since = closed_since(candidate.node)
     if not safety.enforce or (since is not None and obs.now - since < MIN_CLOSED_TIME):
+        return ""
+    soon = add_clamped(obs.now, jobs.close_before)
+    # Between two windows, the health of a workload says little about the next window.
+    if since is not None and candidate.situation.timetable.calendar.first_open(obs.now) > soon:
         return ""
     hazards = find_hazards(candidate.reader, safety, candidate.claim, obs.now)
     policy = candidate.situation.policy
-    soon = add_clamped(obs.now, jobs.close_before)
     forced = bool(hazards) and _nears_last_chance(candidate, jobs, hazards)
     hazard = blocking_hazard(hazards, policy, candidate.claim, soon, last_chance=forced)
     # Another rotation exhausts the PodDisruptionBudgets of its workloads only until the Pods have moved.
@@ -156,7 +166,7 @@ def _busy_since(candidate: Candidate, jobs: Jobs) -> datetime | None:
     """Return when the Node's oldest awaited Pod started, or None if closing would keep no such Pod away."""
     node = candidate.node
     now = candidate.situation.now
-    pods = awaited_pods(jobs, candidate.reader.pods_on(node.name))
+    pods = awaited_pods(jobs, candidate.reader.pods_on(node.name), now)
     kept_away = [pod for pod in pods if first_untolerated_taint(pod, _TAINT)]
     if not pods or (not node.closed and (node.unschedulable or not kept_away)):
         return None
@@ -196,7 +206,7 @@ def _stranded_follower(candidate: Candidate, jobs: Jobs) -> str:
     """
     here = [pod for pod in candidate.pods if is_disrupted(pod)]
     pending = candidate.reader.unscheduled_pods(None, Selector(), _MAX_PENDING_PODS)
-    for pod in (*awaited_pods(jobs, here), *pending):
+    for pod in (*awaited_pods(jobs, here, candidate.situation.now), *pending):
         terms = (term for term in pod.affinity if term.topology_key == names.HOSTNAME_LABEL)
         follows = any(term_matches_pod(term, other) for term in terms for other in here)
         if follows and first_untolerated_taint(pod, _TAINT):

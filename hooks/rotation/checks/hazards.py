@@ -20,7 +20,12 @@ from hooks.rotation.checks.drain_blockers import (
     pods_to_drain,
 )
 from hooks.rotation.checks.failover import database_problem
-from hooks.rotation.checks.jobs import awaited_pods, cut_short_until
+from hooks.rotation.checks.jobs import (
+    awaited_pods,
+    cut_short_until,
+    describe_wait,
+    is_expected_to_finish,
+)
 from hooks.rotation.checks.lasting import (
     LASTING,
     UNKNOWN,
@@ -94,11 +99,11 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
         return []
     pods = reader.pods_on(claim.node_name)
     found = []
-    for pod in awaited_pods(policy.jobs, pods):
+    for pod in awaited_pods(policy.jobs, pods, now):
         since = pod.started if isinstance(pod.started, datetime) else now
         # Nothing protects the Pod, so the last chance overrides the wait.
         found.append(
-            Hazard(Reason.JOB_RUNNING, f"Pod {pod.key} has not finished", pod.key, LASTING, since)
+            Hazard(Reason.JOB_RUNNING, describe_wait(pod.key, since, now), pod.key, LASTING, since)
         )
     for pod in sorted((pod for pod in pods if pod.deleting), key=lambda pod: pod.key):
         if now < (cut_short_until(pod, claim) or now) and isinstance(pod.ends_by, datetime):
@@ -209,7 +214,7 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
     # Karpenter deletes a Pod early enough for the Pod's own grace period to end with the node's.
     protection = do_not_disrupt_blocker(pod, add_clamped(now, max(grace - pod.grace, ZERO)))
     if protection:
-        reason = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.POD_PROTECTED
+        reason = Reason.JOB_PROTECTED if is_expected_to_finish(pod, now) else Reason.POD_PROTECTED
         yield _hazard(reason, pod, f"has {protection}", outlook_of_protection(pod, claim))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
@@ -11,7 +12,8 @@ from hooks.rotation.checks.candidate import Candidate, Situation
 from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.failing_pods import blocker_while_there_is_time
 from hooks.rotation.checks.failover import describe_missing_failovers
-from hooks.rotation.checks.hazards import JOB_REASONS, blocking_hazard, forcible_from
+from hooks.rotation.checks.hazards import JOB_REASONS, Hazard, blocking_hazard, forcible_from
+from hooks.rotation.checks.jobs import describe_endless_wait
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
@@ -205,4 +207,10 @@ def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
         blocker,
         forcible_from=forcible_from(hazards, policy.safety, claim),
         awaits_jobs=any(each.reason in JOB_REASONS for each in hazards),
+        endless_wait=_endless_wait(hazards, now) if hazard.reason is Reason.JOB_RUNNING else "",
     )
+
+
+def _endless_wait(hazards: Sequence[Hazard], now: datetime) -> str:
+    oldest = min(hazards, key=lambda each: each.since or now)
+    return describe_endless_wait(oldest.pod, oldest.since or now, now)

@@ -47,6 +47,8 @@ class StartBlocker:
     """From when the policy lets the node's last chance override the blocker."""
     awaits_jobs: bool = False
     """Whether the node is skipped for Pods that run to completion, so that closing the node can help."""
+    endless_wait: str = ""
+    """The message of the JobNotFinishing Warning, or empty if no awaited Pod has run for days."""
 
     @property
     def counted_as(self) -> str:

@@ -156,6 +156,8 @@ class Pod:
     """The time in the annotation with which ``kubectl rollout restart`` or the graceful drain restarts."""
     problem: str = ""
     """The reason and message that the kubelet gives for a container that is waiting, or empty."""
+    idle_since: datetime | None = None
+    """Since when a Pending Pod has run no container other than sidecars. None for any other Pod."""
     grace: timedelta = timedelta(0)
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None
@@ -192,7 +194,12 @@ class Pod:
     @property
     def runs_to_completion(self) -> bool:
         """Whether the Pod is meant to finish, as the Pod of a Job or a CI runner is."""
-        return self.controller_kind == "Job" or not self.restarts_always
+        return self.controller_kind == "Job" or not (self.restarts_always or self.declines_wait)
+
+    @property
+    def declines_wait(self) -> bool:
+        """Whether a label says that no rotation should wait for the Pod to finish."""
+        return self.labels.get(names.AWAIT_LABEL) == "false"
 
     @property
     def has_builtin_controller(self) -> bool:

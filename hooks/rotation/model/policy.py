@@ -78,7 +78,7 @@ class Jobs:
 
 
 DEFAULT_JOBS: Final = Jobs(close_before=ZERO)
-"""The settings of a policy without ``spec.jobs``: a node is closed only while its rotation waits."""
+"""The settings of a policy without ``spec.jobs``: a node is closed only once its rotation waits."""
 
 
 def default_jobs(safety: Safety) -> Jobs | None:

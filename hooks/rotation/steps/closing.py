@@ -2,7 +2,8 @@
 
 A Node is closed when its place in the queue puts its turn within ``closeBefore``. The Node is reopened only
 when its turn is further away even without a queue. Between the two conditions nothing changes, so a shifting
-estimate cannot make the taint come and go.
+estimate cannot make the taint come and go. A Node that a window has not rotated stays closed until the next
+window. Otherwise a nightly Job would return to the Node before every window.
 
 Without a lead time, which is the default, no turn is estimated. A Node is closed when a rotation has had to
 skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
@@ -17,6 +18,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.closing import AT_LIMITS, is_at_limits, pool_obstacle
 from hooks.rotation.checks.hazards import JOB_REASONS
@@ -29,7 +31,7 @@ from hooks.rotation.model.decision import (
     Upkeep,
     delay_until_next_sync,
 )
-from hooks.rotation.model.durations import ALWAYS, ZERO, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
@@ -37,7 +39,7 @@ from hooks.rotation.model.selectors import Requirement, Selector
 from hooks.rotation.model.writes import CloseNode, DeleteRotatedClaim, ReopenNode, Write
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.windows import HORIZON
+from hooks.rotation.policy.windows import HORIZON, occurrences
 from hooks.rotation.reports.closing_events import closed_events, reopened_event
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
@@ -159,18 +161,33 @@ class _Review:
 
     def _why_reopen(self, node: Node) -> str:
         claim = self._view.claim_of(node)
-        if closed_since(node) is None:
+        since = closed_since(node)
+        if since is None:
             return "its taint, label or annotation was changed"
         if claim is None or claim.deleting or claim.name in self._lanes:
             # The Node stays closed through its rotation, and until it is gone.
             return ""
         if is_at_limits(self._view.pool, node):
             return AT_LIMITS
-        if not self._turns.is_near(claim):
+        if not self._turns.is_near(claim) and not self._awaits_next_window(claim, since):
             return "its rotation cannot start within jobs.closeBefore"
         check = self._checks.get(claim)
         check = self._checks.confirm(claim) if check and check.obstacle else None
         return "" if check is None else check.obstacle
+
+    def _awaits_next_window(self, claim: Claim, closed_at: datetime) -> bool:
+        """Return whether the Node has been closed during a window, and the next window can rotate it."""
+        if not occurrences(self._situation.policy.windows, closed_at, self._view.now):
+            return False
+        return self._turns_of_next_window is not None and self._turns_of_next_window.is_near(claim)
+
+    @lazy
+    def _turns_of_next_window(self) -> Turns | None:
+        view = self._view
+        opens = self._situation.timetable.calendar.first_open(view.now)
+        if not view.now < opens < NEVER:
+            return None
+        return Turns(view.obs, self._situation, add_clamped(opens, DEFAULT_RESYNC_DELAY))
 
     def _waiting(self) -> Iterator[tuple[Node, Claim]]:
         """Yield the closed Nodes whose rotation has not started, with their NodeClaims."""

@@ -223,7 +223,7 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
     # Such a NodeClaim will expire unless the user acts. The date in the Event's name makes the Event appear
     # once a day for each NodeClaim and reason.
     day = view.now.date().isoformat()
-    return tuple(
+    skips = tuple(
         event_about(
             claim,
             event_name(claim.uid, blocker.reason, day),
@@ -235,6 +235,14 @@ def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, .
         )
         for claim, blocker in selection.blocked
         if blocker.reason.traits.emits(On.SKIPPED_CLAIM)
+    )
+    reason = names.JOB_NOT_FINISHING
+    return skips + tuple(
+        event_about(
+            claim, event_name(claim.uid, reason, day), reason, blocker.endless_wait, view.now
+        )
+        for claim, blocker in selection.blocked
+        if blocker.endless_wait
     )
 
 

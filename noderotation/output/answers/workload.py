@@ -224,7 +224,7 @@ def _move_table(report: Report, selection: Selection, workload: Workload) -> Tab
 
 def _how(report: Report, move: PodMove) -> str:
     policy = report.policy_of(move.drain.life.claim.pool)
-    if move.replica.pod.runs_to_completion and is_let_finish(policy, move):
+    if move.replica.pod.runs_to_completion and is_let_finish(policy, move, report.plan.now):
         return "finishes"
     return words.fate(move.drain.life) if move.how == "evicted" else move.how
 
