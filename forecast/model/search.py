@@ -200,8 +200,7 @@ class _Candidate(Candidate):
 
     @override
     def failing_moved_pods(self) -> list[Failure]:
-        """Return no failure, because the forecast assumes that the Pods recover."""
-        return []
+        return self.canaries.failing_moved_pods(self.situation.now)
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:

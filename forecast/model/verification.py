@@ -2,7 +2,8 @@
 
 The forecast assumes that every verification succeeds. The Pods of a simulated rotation are Ready when its
 drain ends. Workloads that have not recovered in the snapshot take all of ``recoveryTimeout``, unless
-their Pods only wait for a new node that is still starting.
+their Pods only wait for a new node that is still starting. Pods that keep failing after an earlier rotation
+are assumed to be repaired within half a day.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
-from hooks.rotation.checks.failing_pods import blocker_of_any_drain
+from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
+from hooks.rotation.health.moved_pods import Failure
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.blockers import StartBlocker
@@ -28,6 +30,7 @@ from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.records import blocks_lane, recovery_deadline
 
 _RECHECK_INTERVAL: Final = timedelta(hours=1)
+_TIME_TO_REPAIR: Final = timedelta(hours=12)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +62,8 @@ class Evidence:
     pending: tuple[PendingVerification, ...] = ()
     moved_pods_blocker: StartBlocker | None = None
     """Why the Pods that earlier rotations moved allow no drain, or None if they do."""
+    failures: tuple[Failure, ...] = ()
+    """Those Pods, as far as they fail."""
 
     def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
         """Return the evidence, given that the NodePool's starting nodes will be Ready at ``ready_at``.
@@ -86,9 +91,9 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
         if proven is not None and proven <= obs.now:
             break
     pending = pending_verifications(fleet, obs, policy)
-    return Evidence(
-        revision, proven, pending, blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
-    )
+    blocker = blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
+    failures = tuple(failures_under(policy, fleet, obs.pool, obs.now))
+    return Evidence(revision, proven, pending, blocker, failures)
 
 
 def pending_verifications(
@@ -134,6 +139,8 @@ class CanaryPredictor:
         self._proven = evidence.proven
         self._has_failed = obs.pool.is_under_suspicion
         self._moved_pods_blocker = evidence.moved_pods_blocker
+        self._failures = [each for each in evidence.failures if each.lasting_from <= obs.now]
+        self._repaired_at = obs.now + _TIME_TO_REPAIR
         for verification in evidence.pending:
             if verification.move.canary:
                 self._prove(verification.until)
@@ -144,6 +151,10 @@ class CanaryPredictor:
         if blocker is None or blocker.until is None or blocker.until <= now:
             return None
         return blocker
+
+    def failing_moved_pods(self, now: datetime) -> list[Failure]:
+        """Return the moved Pods that have kept failing in the snapshot, until they are taken as repaired."""
+        return self._failures if now < self._repaired_at else []
 
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""

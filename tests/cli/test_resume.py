@@ -11,7 +11,7 @@ import pytest
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.model.lane import lane_key
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload, Watch
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding, moving
@@ -88,6 +88,15 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
         ),
     ]
     assert annotations_of(server, POOL) == UNRELATED | COOLING_DOWN | PROBING
+
+
+def test_failing_moved_pods_are_forgotten(server: StandIn, run: Run) -> None:
+    watch = Watch((Move("api-0", THEN),), failing=("api-0",))
+    annotations_of(server, POOL)[names.WATCHED] = to_annotation(watch)
+    assert run("resume", "api").stdout.splitlines()[:2] == [
+        "NodePool api: Pods that were moved from NodeClaim api-0 were failing.",
+        "Removed the annotation noderotation.io/watched.",
+    ]
 
 
 def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
 
-from hooks.rotation.model.records import Broken, Unrecovered
+from hooks.protocol.core import parse_pod
+from hooks.rotation.health.versions import version_hashes
+from hooks.rotation.model.records import Broken, Move, Unrecovered, Watch
 from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import (
     NO_DRIFT,
@@ -172,6 +175,28 @@ def test_a_broken_workload_is_quoted_and_blocks_only_its_own_nodes() -> None:
     assert broken.cause in finding(plan, "WorkloadNotRecovered")["message"]
     assert "ImagePullBackOff" in run("status", *world, victim).stdout
     assert status(*world, pod("web", "new"))["brokenWorkloads"] == []
+
+
+@pytest.mark.parametrize(("hours_ago", "suspect"), [(1, False), (30, True)])
+def test_moved_workloads_that_fail_postpone_the_next_rotation(hours_ago: int, suspect: bool) -> None:
+    started = NOW - timedelta(hours=hours_ago)
+    victims = [unready(pod(app, "new")) for app in ("web", "mail")]
+    for victim in victims:
+        waiting = {"reason": "ErrImagePull", "message": "dial tcp: i/o timeout"}
+        victim["status"]["containerStatuses"] = [{"name": "app", "state": {"waiting": waiting}}]
+        victim["metadata"]["creationTimestamp"] = started.isoformat()
+        victim["status"]["phase"] = "Pending"
+    versions = version_hashes(map(parse_pod, victims))
+    watch = Watch((Move("z", started, versions=versions, hosts=("new",)),))
+    unrecovered = Unrecovered((Broken(WEB, "z", started, suspect=suspect),))
+    marks = ours(watched=to_annotation(watch), unrecovered=to_annotation(unrecovered))
+
+    world = (policy("00:00-24:00", ageThreshold="1h"), pool(marks=marks), A, *victims)
+    shown = " ".join(run("status", *world).stdout.split())
+    assert "dial tcp: i/o timeout" in shown
+    assert "At least 2 moved workloads are failing" in shown
+    first = datetime.fromisoformat(planned(*world)["rotations"][0]["start"])
+    assert first - NOW == timedelta(hours=12 if suspect else 11)
 
 
 def test_a_halted_pool_rotates_only_its_trial() -> None:

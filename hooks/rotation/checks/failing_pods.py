@@ -14,7 +14,7 @@ from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.health.moved_pods import Failure, find_failures
 from hooks.rotation.health.recovery import quote_pod
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp
+from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -73,17 +73,19 @@ def blocker_while_there_is_time(
 
     ``failures`` have passed :func:`blocker_of_any_drain`. ``running`` are the other lanes' rotations.
     """
+    # These reasons have no end of their own.
+    again = add_clamped(now, _LONGEST_OBSERVATION)
     # A registry can be down for days. But two workloads can also just be broken, and stay so for ever.
     if _count_workloads(failures) > 1 and pool.is_under_suspicion:
-        return _several_fail(failures, None)
+        return _several_fail(failures, again)
     counted = [each for each in failures if each.counts_at(now)]
     if not counted:
         return None
     # One more failing workload halts the NodePool. No third node should be drained before that can show.
     consequence = "noderotation rotates one node at a time while this lasts"
     if running:
-        return _blocker(counted[0], None, consequence)
-    time_to_fail = max(e.pod.last_crash.ran if e.pod.last_crash else ZERO for e in counted)
+        return _blocker(counted[0], again, consequence)
+    time_to_fail = max(each.time_to_fail for each in counted)
     ends = (each.completed or each.started for each in pool.watch.rotations)
     until = add_clamped(max(ends, default=now), min(2 * time_to_fail, _LONGEST_OBSERVATION))
     return _blocker(counted[0], until, consequence) if now < until else None
@@ -123,7 +125,7 @@ def _count_workloads(failures: Sequence[Failure]) -> int:
     return len({failure.workload.identity for failure in failures})
 
 
-def _several_fail(failures: Sequence[Failure], until: datetime | None) -> StartBlocker:
+def _several_fail(failures: Sequence[Failure], until: datetime) -> StartBlocker:
     consequence = (
         f"At least {_count_workloads(failures)} moved workloads are failing for an unknown reason, so"
         " noderotation drains no further node for now"
@@ -131,6 +133,6 @@ def _several_fail(failures: Sequence[Failure], until: datetime | None) -> StartB
     return _blocker(failures[0], until, consequence)
 
 
-def _blocker(failure: Failure, until: datetime | None, consequence: str) -> StartBlocker:
+def _blocker(failure: Failure, until: datetime, consequence: str) -> StartBlocker:
     detail = f"{describe_moved_pod(failure)}. {consequence}"
     return StartBlocker(Reason.MOVED_PODS_FAILING, until, detail)

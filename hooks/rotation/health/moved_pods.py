@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import read_pods, ready_pods_to_move, workload_of
@@ -17,7 +17,7 @@ from hooks.rotation.health.evidence import lacks_an_object, may_lack_its_registr
 from hooks.rotation.health.recovery import is_newer, is_restarting, time_to_recover
 from hooks.rotation.health.revisions import revision_of
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
@@ -30,6 +30,7 @@ _OLDEST: Final = 2
 _LATEST: Final = 3
 _MAX_FAILURES_PER_NODE: Final = 3
 _MAX_SIBLINGS: Final = 3
+_FIRST_REPORT: Final = timedelta(seconds=10)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +45,12 @@ class Failure:
     """From when the failure is more than a slow or bumpy start, or a single crash."""
     blames_node: bool
     """Whether the failure is evidence against the node's revision, once it is lasting."""
+
+    @property
+    def time_to_fail(self) -> timedelta:
+        """How long the Pod worked before it failed. This is zero if it never worked."""
+        crash = self.pod.last_crash
+        return _ready_for(self.pod) if crash is None else crash.ran
 
     def counts_at(self, now: datetime) -> bool:
         """Return whether the failure counts against the node's revision."""
@@ -120,10 +127,11 @@ def _failures_on(
         lasting_from = add_clamped(
             _failing_since(pod, now), time_to_recover(rotation, safety, workload)
         )
-        has_error = pod.has_start_error or is_restarting(pod, now)
-        # A Pod without an error may just be starting, and a single crash may not repeat.
-        if not has_error and now < lasting_from:
+        # A Pod that has never been Ready, and that reports no error, may just be starting.
+        is_visible = pod.has_start_error or is_restarting(pod, now) or _ready_for(pod)
+        if not is_visible and now < lasting_from:
             continue
+        # A single crash that has not repeated by now is over.
         if pod.ready and not _keeps_restarting(pod, now) and lasting_from <= now:
             continue
         if _fails_on_old_node_too(reader, pod, workload, rotation, now):
@@ -135,6 +143,17 @@ def _failures_on(
 def is_failing(pod: Pod, now: datetime) -> bool:
     """Return whether the Pod is not Ready, or is Ready only between two crashes."""
     return not pod.deleting and (not pod.ready or is_restarting(pod, now))
+
+
+def _ready_for(pod: Pod) -> timedelta:
+    """Return how long after its start a running Pod turned unready, or zero if it has never been Ready."""
+    if pod.phase != "Running" or pod.ready:
+        return ZERO
+    if not isinstance(pod.started, datetime) or not isinstance(pod.ready_since, datetime):
+        return ZERO
+    # The kubelet first sets the Ready condition to False when it accepts the Pod.
+    span = pod.ready_since - pod.started
+    return span if span > _FIRST_REPORT else ZERO
 
 
 def _keeps_restarting(pod: Pod, now: datetime) -> bool:

@@ -124,5 +124,6 @@ def _stakes_of(candidate: Candidate) -> _Stakes | None:
         here = [pod for pod in pods if belongs_to(pod, workload)]
         if len(here) >= workload.ready:
             workloads_down += 1
-            stops_rotations |= here[0].labels.get(names.APP_NAME_LABEL) in _OWN_APPS
+            app = here[0].labels.get(names.APP_NAME_LABEL, workload.name)
+            stops_rotations |= app in _OWN_APPS
     return _Stakes(stops_rotations, workloads_down)

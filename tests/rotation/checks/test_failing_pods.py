@@ -21,7 +21,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Failures, Revision, Unrecovered, Workload
-from tests.rotation.health.moved import NO_REGISTRY, STARTED, crashed, rotation, stuck, watching
+from tests.rotation.health.moved import NO_REGISTRY, STARTED, crashed, moved, rotation, stuck, watching
 from tests.rotation.health.objects import MINUTE, NOW, reader_of
 
 TWO_NODES = watching(rotation(), rotation("second"))
@@ -101,6 +101,7 @@ def test_later_they_stop_the_nodes_that_can_wait_until_a_rotation_succeeds(
     [
         (stuck("db-0"), 0, False, False),
         (stuck("db-0"), 60, True, True),
+        (moved("db-0", ready=False, ready_since=STARTED + 8 * MINUTE), 15, False, True),
         (crashed("db-0"), 15, False, True),
         (crashed("db-0"), 16, False, False),
         (crashed("db-0", ran=100), 60, False, False),
