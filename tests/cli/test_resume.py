@@ -11,7 +11,7 @@ import pytest
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.model.lane import lane_key
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload, Watch
+from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Watch, Workload
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding, moving

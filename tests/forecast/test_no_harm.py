@@ -178,7 +178,9 @@ def test_a_broken_workload_is_quoted_and_blocks_only_its_own_nodes() -> None:
 
 
 @pytest.mark.parametrize(("hours_ago", "suspect"), [(1, False), (30, True)])
-def test_moved_workloads_that_fail_postpone_the_next_rotation(hours_ago: int, suspect: bool) -> None:
+def test_moved_workloads_that_fail_postpone_the_next_rotation(
+    hours_ago: int, suspect: bool
+) -> None:
     started = NOW - timedelta(hours=hours_ago)
     victims = [unready(pod(app, "new")) for app in ("web", "mail")]
     for victim in victims:

@@ -12,15 +12,17 @@ from functools import partial
 
 import pytest
 
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import name_of, namespace_of
+from tests.scenarios.stage import Object
 from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.twin import catalogue, incidents
-from tests.twin.apps import SMALL, App
+from tests.twin.apps import SMALL, App, annotated
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.measures import BY_HAND, EXPIRED, FORCED, KILLED, ROTATED, measure, outages
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, singles
-from tests.twin.timeline import Timeline, is_serving, node_of
+from tests.twin.timeline import Timeline, is_serving, node_of, time_of
 from tests.twin.verdict import nodes_lost_to_bad_nodes
 
 pytestmark = pytest.mark.slow
@@ -70,6 +72,45 @@ def test_an_image_that_kills_pods_after_eight_minutes_costs_at_most_two_nodes(
     run = leaking(arrivals)
     assert run.bad_nodes
     assert_no_problems(at_most(2, "Drained nodes", len(nodes_lost_to_bad_nodes(run))))
+
+
+def test_a_short_cooldown_lets_such_an_image_cost_no_third_node() -> None:
+    hurried = replace(NIGHTLY, features={"surge": {"cooldownAfter": "30s"}})
+    image = app(incidents.leaking_image, 2 * DAY, repair=NEVER)
+    run = run_of(*singles(5), image, like=hurried, until=THURSDAY + 3 * HOUR)
+    assert len(nodes_lost_to_bad_nodes(run)) == 2
+    assert run.messages("RotationHalted")
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_broken_releases_during_the_rollout_of_a_good_image_halt_nothing(kind: str) -> None:
+    def released(it: App) -> None:
+        def release() -> None:
+            it.change(kind, template=annotated(READY_AFTER, "never"))
+
+        def is_moved(pod: Object) -> bool:
+            return namespace_of(pod) == it.name and time_of(pod) > MONDAY + THURSDAY
+
+        it.deploy(1, kind=kind)
+        it.when(is_moved, 2 * MINUTE, release)
+
+    apps = [Arrival(f"released-{n}", released) for n in range(3)]
+    image = app(incidents.new_image, 2 * DAY)
+    run = run_of(*apps, *singles(2), image, until=THURSDAY + 5 * HOUR)
+    assert run.messages("RotationHalted") == []
+    assert measure(run)[ROTATED] == 5
+
+
+def test_the_canary_is_not_the_node_of_metacontrollers_only_pod() -> None:
+    def metacontroller(it: App) -> None:
+        template = it.template()
+        template["metadata"]["labels"]["app.kubernetes.io/name"] = "metacontroller"
+        it.deploy(1, template, "StatefulSet")
+
+    image = app(incidents.bad_image, 2 * DAY, repair=NEVER)
+    run = run_of(app(metacontroller), *singles(2), image, until=THURSDAY + 2 * HOUR)
+    assert run.messages("RotationHalted")
+    assert "metacontroller" not in {name for name, _ in outages(run)}
 
 
 def test_a_warning_says_that_pods_are_oom_killed_on_the_new_image() -> None:

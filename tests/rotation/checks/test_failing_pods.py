@@ -21,7 +21,15 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Failures, Revision, Unrecovered, Workload
-from tests.rotation.health.moved import NO_REGISTRY, STARTED, crashed, moved, rotation, stuck, watching
+from tests.rotation.health.moved import (
+    NO_REGISTRY,
+    STARTED,
+    crashed,
+    moved,
+    rotation,
+    stuck,
+    watching,
+)
 from tests.rotation.health.objects import MINUTE, NOW, reader_of
 
 TWO_NODES = watching(rotation(), rotation("second"))

@@ -20,7 +20,12 @@ NO_REGISTRY = "ErrImagePull: failed to do request: dial tcp: i/o timeout"
 def moved(name: str, node: str = "new", version: str = "1", **changes: Any) -> Pod:
     """Return a Pod of a StatefulSet that was created when the watched rotation started."""
     labels = {"app": name.rpartition("-")[0], "controller-revision-hash": version}
-    defaults: dict[str, Any] = {"created": STARTED, "started": STARTED, "ready_since": STARTED, "labels": labels}
+    defaults: dict[str, Any] = {
+        "created": STARTED,
+        "started": STARTED,
+        "ready_since": STARTED,
+        "labels": labels,
+    }
     return pod(name, node, **defaults | changes)
 
 
