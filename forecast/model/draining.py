@@ -14,11 +14,11 @@ from hooks.rotation.checks.drain_blockers import (
     do_not_disrupt_blocker,
     join_first,
     pods_to_drain,
-    refuses_eviction,
+    refusing_budgets,
 )
 from hooks.rotation.model.durations import elapsed
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.policy.schedule import duration_or_none
 
 _LONG_DRAIN: Final = timedelta(hours=1)
@@ -81,7 +81,7 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
     is_stopping = any(isinstance(pod.ends_by, datetime) and pod.ends_by > now for pod in pods)
     only_waits = not guards and (is_stopping or bool(blockers))
     is_endless = claim.termination_grace_period is None and bool(
-        describe_unevictable_pods(lasting, budgets, fleet.is_rolled)
+        describe_unevictable_pods(fleet, lasting, budgets)
     )
     is_stuck = is_endless or (duration > _LONG_DRAIN and not only_waits)
     return DrainingNode(claim, duration, blockers, guards, is_stuck)
@@ -101,7 +101,5 @@ def describe_drains(nodes: Sequence[DrainingNode]) -> Iterator[str]:
 def _guards(pod: Pod, budgets: Sequence[Budget], now: datetime) -> Iterator[str]:
     if do_not_disrupt_blocker(pod, now):
         yield f"do-not-disrupt on Pod {pod.key}"
-    matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
-    for pdb in matching:
-        if len(matching) > 1 or refuses_eviction(pdb, pod):
-            yield f"PDB {pdb.namespace}/{pdb.name}"
+    for pdb in refusing_budgets(pod, budgets):
+        yield f"PDB {pdb.key}"

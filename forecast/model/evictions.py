@@ -129,7 +129,7 @@ class Evictions:
         pdb, *others = pdbs
         return not others and (
             is_operator_managed(safety, pdb)
-            or is_replaced_by_rollout(pdb, pod, self._fleet.is_rolled)
+            or is_replaced_by_rollout(self._fleet, pdb, pod)
             or is_role_pdb(self._fleet, pdb, pod)
         )
 

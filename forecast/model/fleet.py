@@ -14,7 +14,7 @@ from forecast.nodepool_budgets import Disruption
 from hooks import names
 from hooks.drain.model import Deployment
 from hooks.lazy import lazy
-from hooks.rotation.checks.budgets import deployment_name
+from hooks.rotation.checks.budgets import deployment_name, describe_owner
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -265,7 +265,11 @@ class Fleet:
         if not any(pods_to_drain((pod,))):
             return Protection(why_not="Karpenter stops the Pod without an eviction")
         claims = (volume.claim for volume in pod.volumes if volume.claim and not volume.ephemeral)
-        return self._protection(rules, pod.namespace, name, *claims)
+        protection = self._protection(rules, pod.namespace, name, *claims)
+        controller = self.controllers.get((pod.namespace, "Deployment", name))
+        if protection.rolls and controller is not None and controller.owner is not None:
+            return Protection(why_not=describe_owner(controller.owner))
+        return protection
 
     def _protection(self, rules: DrainRules, namespace: str, name: str, *claims: str) -> Protection:
         deployment = self.deployments.get((namespace, name))

@@ -97,10 +97,10 @@ def with_job_ends(
 
 def _with_recovered_budgets(fleet: Fleet) -> Fleet:
     """Return the cluster with each PodDisruptionBudget as it would be if all of its Pods were healthy."""
-    budgets = (
-        replace(budget, stale=False, allowed=budget.allowed if budget.never_allows else 1)
-        for budget in fleet.disruption_budgets
-    )
+    budgets = []
+    for budget in fleet.disruption_budgets:
+        allowed = budget.allowed if budget.never_allows else max(budget.allowed, 1)
+        budgets.append(replace(budget, stale=False, allowed=allowed, enough_healthy=True))
     return replace(fleet, disruption_budgets=tuple(budgets))
 
 

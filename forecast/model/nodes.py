@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 from fractions import Fraction
@@ -34,7 +34,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import CachingReader
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -104,8 +104,7 @@ def existing_nodes_of(
             if is_expected_to_finish(pod, obs.now)
         }
         if jobs:
-            budgets = pdbs_after_failover(fleet, policy.safety, pods)
-            load = _with_jobs(load, jobs, budgets, claim, policy)
+            load = _with_jobs(fleet, load, jobs, claim, policy)
         load = _with_blocked_workloads(load, fleet, claim)
         if awaited := tuple(expected_waits(fleet, policy, claim, obs.now, job_time)):
             load = replace(load, hazards=load.hazards + awaited)
@@ -166,18 +165,17 @@ def _with_arriving_workloads(load: NodeLoad, pool: Pool, claim: Claim) -> NodeLo
 
 
 def _with_jobs(
+    fleet: Fleet,
     load: NodeLoad,
     jobs: Mapping[str, tuple[Pod, datetime]],
-    budgets: Sequence[Budget],
     claim: Claim,
     policy: Policy,
 ) -> NodeLoad:
     """Return the load with the times at which its protected Pods that run to completion finish."""
     ends = {key: end for key, (_, end) in jobs.items()}
-    pods = (pod for pod, _ in jobs.values())
-    held = describe_unevictable_pods(
-        pods, budgets, lambda _namespace, _name: False, deadline(claim)
-    )
+    pods = [pod for pod, _ in jobs.values()]
+    budgets = pdbs_after_failover(fleet, policy.safety, pods)
+    held = describe_unevictable_pods(fleet, pods, budgets, deadline(claim))
     hazards = load.hazards
     if claim.termination_grace_period is None:
         # No drain starts that could never end, even under workloadChecks: Warn.

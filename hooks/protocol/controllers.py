@@ -8,22 +8,30 @@ from typing_extensions import TypedDict
 from hooks.protocol import placement
 from hooks.protocol.common_fields import (
     ConditionDetail,
+    OwnerShape,
     is_condition_true,
     replica_failure,
     transition_time,
 )
 from hooks.protocol.core_shapes import ObjectMeta, SelectorShape
 from hooks.protocol.validation import from_object
-from hooks.rotation.model.pods import Autoscaler, Controller
+from hooks.rotation.model.pods import Autoscaler, Controller, Owner
 
 _JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
 
 
 class _Meta(TypedDict, total=False):
     deletionTimestamp: str | None
+    ownerReferences: list[OwnerShape] | None
+
+
+class _Ordinals(TypedDict, total=False):
+    start: StrictInt | None
 
 
 class _Spec(TypedDict, total=False):
+    podManagementPolicy: str | None
+    ordinals: _Ordinals | None
     selector: SelectorShape | None
     replicas: StrictInt | None
     parallelism: StrictInt | None
@@ -87,7 +95,21 @@ def parse_controller(kind: str, value: object) -> Controller:
         unready=max((existing or 0) - (ready or 0), 0),
         problem=replica_failure(conditions),
         unavailable_since=None if available else transition_time(conditions, "Available"),
+        owner=_owner(shape["metadata"].get("ownerReferences") or []),
+        first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
     )
+
+
+def _first_ordinal(spec: _Spec) -> int | None:
+    if spec.get("podManagementPolicy") == "Parallel":
+        return None
+    return (spec.get("ordinals") or {}).get("start") or 0
+
+
+def _owner(references: list[OwnerShape]) -> Owner | None:
+    """Return the owner with ``controller: true``, or else the first owner. Operators write both forms."""
+    first = max(references, key=lambda each: bool(each.get("controller")), default=None)
+    return None if first is None else Owner(first["kind"], first["name"])
 
 
 def _job_size(spec: _Spec, status: _Status) -> int:

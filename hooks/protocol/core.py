@@ -27,6 +27,7 @@ from hooks.protocol.core_shapes import (
     DaemonSetShape,
     KnownAnnotations,
     NodeShape,
+    ObjectMeta,
     PDBShape,
     PodShape,
     PodStatus,
@@ -38,6 +39,7 @@ from hooks.protocol.images import images_of, pull_status_of
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.successor.node_health import UNHEALTHY_STATUS
@@ -122,8 +124,24 @@ def parse_pdb(value: object) -> Budget:
         opens_with_more_pods=not (allows_none or sync_failed or expects_none),
         owner=next((f"{o['kind']} {o['name']}" for o in meta.get("ownerReferences") or ()), ""),
         created=parse_timestamp(meta.get("creationTimestamp")),
+        written=_last_written(meta),
         changed=transition_time(status.get("conditions"), "DisruptionAllowed"),
     )
+
+
+def _last_written(meta: ObjectMeta) -> ParsedTime:
+    """Return the latest time at which the object's spec can have been changed, or None if it is unknown."""
+    if (meta.get("generation") or 1) == 1:
+        return parse_timestamp(meta.get("creationTimestamp"))
+    managers = meta.get("managedFields")
+    times = []
+    for manager in managers if isinstance(managers, list) else ():
+        match manager:
+            case {"fieldsV1": {"f:spec": _}, "time": str(time)}:
+                times.append(time)
+            case _:
+                continue
+    return parse_timestamp(max(times, default=None))
 
 
 def node_from(shape: NodeShape) -> Node:

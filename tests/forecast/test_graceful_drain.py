@@ -30,6 +30,8 @@ MOUNTING = {"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimN
 STORING = deployment("web", template=MOUNTING)
 SHARING = (*(pod("web", n, None, nodeName="a", **MOUNTING["spec"]) for n in "ab"), TWO[2])
 BY_LABEL = WEBHOOK | {"webhooks": [{"namespaceSelector": {"matchLabels": {"drain": "on"}}}]}
+GRAFANA = {"apiVersion": "example.com/v1", "kind": "Grafana", "name": "main", "uid": "1"}
+OWNED = {"ownerReferences": [GRAFANA]}
 SINGLE, TOGETHER = (True, ["SingleReplica"]), (True, ["ReplicasOnOneNode"])
 AVAILABLE = (False, list[str]())
 
@@ -66,6 +68,7 @@ def outcome(*objects: Object, flags: str = "") -> tuple[bool, list[str]]:
         ([WEB, pod("web", "a", None, **MOUNTING["spec"]), claim("ReadWriteOncePod")], "can mount"),
         ([STORING], "lacks a PersistentVolumeClaim"),
         ([], "lacks the Deployment"),
+        ([WEB | {"metadata": WEB["metadata"] | OWNED}], "Grafana main owns"),
         ([WEB, settings(enabledAnnotation="drain")], "has not opted in"),
         ([WEB, BY_LABEL, namespace()], "not called for the namespace"),
         ([WEB, BY_LABEL], "lacks the Namespace"),

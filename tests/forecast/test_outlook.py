@@ -157,7 +157,8 @@ def test_a_pool_without_due_nodes_waits_for_the_next_one_and_not_for_the_end_of_
 @pytest.mark.parametrize("others", [0, 3, 9])
 def test_the_status_and_the_plan_agree_on_a_last_chance(others: int) -> None:
     nodes = [node("a", "4h"), *(node(f"n{n}", "40h") for n in range(others))]
-    world = (policy(OPEN), pool(), *nodes, ON_A, exhausted("web"))
+    rules = policy(OPEN, safety={"onLastChance": "Rotate"})
+    world = (rules, pool(), *nodes, ON_A, exhausted("web"))
     (forced,) = (each for each in planned(*world)["rotations"] if each["lastChance"])
     assert status(*world)["skipped"][0]["lastChanceAt"] == forced["start"]
 

@@ -151,7 +151,7 @@ def test_nodes_under_a_closed_budget_are_rotated_only_on_their_last_chance(stage
     # A node that is protected keeps its failed Pod, which a rotation would otherwise repair.
     world.annotate_node(down["spec"]["nodeName"], {DO_NOT_DISRUPT: "true"})
     fail_pod(world, name_of(down))
-    stage.rotate()
+    stage.rotate(safety=SAFETY | {"onLastChance": "Rotate"})
     stage.pause(2 * HOUR)
     assert (_deleted(stage), stage.told("LastChance")) == ([], [])
     assert "PodDisruptionBudget pa-db" in stage.told("DisruptionNotAllowed")[0]

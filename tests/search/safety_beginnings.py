@@ -132,11 +132,20 @@ def _two_canaries() -> Beginning:
     return _beginning("two lanes, a new image", world, *pods, parallelism=2, readyTimeout="10m")
 
 
-def _degraded(name: str, **claim: Any) -> Beginning:
+def _degraded() -> Beginning:
     """Return a beginning in which the only Ready Pod of a workload of two is on the old node."""
     world = _one_surge()
-    world.claims[0] = nodeclaim("old", scene.INDUCED, **claim)
-    return _beginning(name, world, replica("cart", "old"), replica("cart", "far", ready=False))
+    world.claims[0] = nodeclaim("old", scene.INDUCED)
+    pods = replica("cart", "old"), replica("cart", "far", ready=False)
+    return _beginning("a degraded workload", world, *pods)
+
+
+def _last_minutes() -> Beginning:
+    """Return a beginning with a workload that has long been degraded, whose node is about to expire."""
+    world = _one_surge()
+    world.claims[0] = nodeclaim("old", scene.INDUCED, created="2026-11-15T20:10:00Z")
+    pods = replica("cart", "old"), _recreated("cart", "far", DUE)
+    return _beginning("the last chance", world, *pods)
 
 
 def _drifted() -> Beginning:
@@ -160,7 +169,7 @@ def safety_beginnings() -> tuple[Beginning, ...]:
         _last_window("a blocker that may end", YOUNG),
         _times_out(),
         _two_canaries(),
-        _degraded("a degraded workload"),
-        _degraded("the last chance", created="2026-11-15T20:10:00Z"),
+        _degraded(),
+        _last_minutes(),
         _drifted(),
     )

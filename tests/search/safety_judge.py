@@ -71,7 +71,7 @@ def _may_force(state: State, expiry: datetime, down: list[Thing]) -> None:
     since = max(_ready_at(pod) or pod.obj["metadata"]["creationTimestamp"] for pod in down)
     lasting = now - datetime.fromisoformat(since) >= timedelta(days=7)
     expect(
-        holds=lasting or expiry - now <= timedelta(hours=2),
+        holds=lasting,
         promise="health: forced a blocker that may end before the expiry",
     )
 

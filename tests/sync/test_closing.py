@@ -386,7 +386,10 @@ def test_a_node_near_its_last_chance_is_closed_despite_a_long_job_and_a_pdb() ->
     world.claims[0] = nodeclaim("n0", created="2026-11-15T21:00:00Z")
     world.pods = [job_pod("n0", LONG_AGO), replica("web", "n0"), job_pod("n1")]
     run = started(world)
-    run.cluster.objects[BUDGET]["default/web"] = EXHAUSTED_PDB
+    closed = {"type": "DisruptionAllowed", "status": "False"}
+    for_a_week = {"conditions": [closed | {"lastTransitionTime": "2026-11-20T00:00:00Z"}]}
+    status = {"expectedPods": 3, "desiredHealthy": 2, "currentHealthy": 2, **for_a_week}
+    run.cluster.objects[BUDGET]["default/web"] = EXHAUSTED_PDB | {"status": status}
     assert sync(run) == ["n0"]
 
 

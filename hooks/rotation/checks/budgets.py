@@ -7,14 +7,14 @@ PDB before the rotation starts would never end.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from hooks import names
-from hooks.rotation.health.controllers import identifying_labels
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.health.controllers import ROLLOUT_HASH_LABEL, identifying_labels
+from hooks.rotation.model.pods import Budget, Controller, Owner, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, budgets_of
 from hooks.rotation.model.selectors import Selector, matches
@@ -65,7 +65,8 @@ def opens_during_drain(reader: Reader, safety: Safety, budget: Budget, pod: Pod)
     """Return whether a PDB that allows no disruption now is expected to let the Pod go during a drain."""
     if is_operator_managed(safety, budget):
         return True
-    return budget.never_allows and is_replaced_by_rollout(budget, pod, reader.is_rolled)
+    # The graceful drain restarts a Deployment only for a Pod that is Ready.
+    return budget.never_allows and pod.ready and is_replaced_by_rollout(reader, budget, pod)
 
 
 def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
@@ -108,22 +109,39 @@ def other_instances(reader: Reader, pod: Pod) -> list[Pod]:
     return instances
 
 
-def is_replaced_by_rollout(budget: Budget, pod: Pod, is_rolled: Callable[[str, str], bool]) -> bool:
-    """Return whether the graceful drain replaces the PDB's only Pod with a rollout, which ignores PDBs.
+def is_replaced_by_rollout(reader: Reader, budget: Budget, pod: Pod) -> bool:
+    """Return whether the graceful drain replaces the PDB's only Pod with a rollout, which ignores PDBs."""
+    deployment = _deployment_to_restart(reader, budget, pod)
+    # An operator may restore the template of a Deployment that it owns, which undoes the restart.
+    return deployment is not None and deployment.owner is None
 
-    ``is_rolled(namespace, deployment)`` returns whether the graceful drain applies to that Deployment.
-    """
-    name = deployment_name(pod)
-    is_called = pod.namespace not in names.UNPROTECTED_NAMESPACES
+
+def remark_on_owner(reader: Reader, budget: Budget, pod: Pod) -> str:
+    """Return the end of a sentence that names the owner that may undo the Pod's rollout, or else ""."""
+    deployment = _deployment_to_restart(reader, budget, pod) if budget.never_allows else None
+    if deployment is None or deployment.owner is None:
+        return ""
+    return f", and {describe_owner(deployment.owner)}"
+
+
+def describe_owner(owner: Owner) -> str:
+    """Return a clause that says why the graceful drain may not protect a Deployment with this owner."""
     return (
-        budget.expected == 1 and name is not None and is_called and is_rolled(pod.namespace, name)
+        f"{owner.kind} {owner.name} owns the Deployment and may undo the graceful drain's restart"
     )
+
+
+def _deployment_to_restart(reader: Reader, budget: Budget, pod: Pod) -> Controller | None:
+    name = deployment_name(pod)
+    if budget.expected != 1 or name is None or pod.namespace in names.UNPROTECTED_NAMESPACES:
+        return None
+    if not reader.is_rolled(pod.namespace, name):
+        return None
+    return reader.controller(pod.namespace, "Deployment", name)
 
 
 def deployment_name(pod: Pod) -> str | None:
     """Return the Deployment's name as the Pod's ReplicaSet implies it, or None if there is no Deployment."""
     # Pods of an Argo Rollout also belong to a ReplicaSet, but have no Deployment to restart.
-    in_deployment = (
-        pod.controller_kind == "ReplicaSet" and "rollouts-pod-template-hash" not in pod.labels
-    )
+    in_deployment = pod.controller_kind == "ReplicaSet" and ROLLOUT_HASH_LABEL not in pod.labels
     return pod.controller_name.rpartition("-")[0] if in_deployment else None

@@ -9,13 +9,19 @@ The rules follow those of Karpenter and of the Kubernetes eviction API.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime, timedelta
 from itertools import accumulate, islice
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.budgets import is_replaced_by_rollout, is_role_pdb, read_budgets
+from hooks.rotation.checks.budgets import (
+    is_operator_managed,
+    is_replaced_by_rollout,
+    is_role_pdb,
+    read_budgets,
+    remark_on_owner,
+)
 from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
@@ -155,20 +161,36 @@ def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
 
 def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
     """Return a description of the PodDisruptionBudgets that block the Pod's eviction, or "" if none does."""
+    refusing = refusing_budgets(pod, budgets)
+    if len(refusing) > 1:
+        pdb_names = " and ".join(budget.name for budget in refusing[:_MAX_PDBS_NAMED])
+        return (
+            f"matches {len(refusing)} PodDisruptionBudgets, including {pdb_names}; Kubernetes"
+            " cannot evict a Pod that matches more than one"
+        )
+    return f"PodDisruptionBudget {refusing[0].name} allows no disruption" if refusing else ""
+
+
+def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:
+    """Return the PodDisruptionBudgets because of which the Eviction API refuses to evict the Pod now."""
     if pod.phase == "Pending":
-        # The eviction API ignores PDBs for a Pending Pod.
-        return ""
+        return []
     matching = sorted(
         (pdb for pdb in budgets if pdb_selects_pod(pdb, pod)), key=lambda pdb: pdb.name
     )
     if len(matching) > 1:
-        pdb_names = " and ".join(budget.name for budget in matching[:_MAX_PDBS_NAMED])
-        return (
-            f"matches {len(matching)} PodDisruptionBudgets, including {pdb_names}; Kubernetes"
-            " cannot evict a Pod that matches more than one"
-        )
-    refused = matching and refuses_eviction(matching[0], pod)
-    return f"PodDisruptionBudget {matching[0].name} allows no disruption" if refused else ""
+        return matching
+    return [pdb for pdb in matching if refuses_eviction(pdb, pod)]
+
+
+def is_kept_although_unready(
+    reader: Reader, claim: Claim, pod: Pod, budgets: Iterable[Budget]
+) -> bool:
+    """Return whether the Pod is not Ready, and its PodDisruptionBudget should still delay the drain."""
+    if pod.ready or pod.deleting or not refusing_budgets(pod, budgets):
+        return False
+    # The Pods on the faulty node of a halt can recover only by leaving that node.
+    return not any(pool.failures and pool.failures.trial == claim.name for pool in reader.pools())
 
 
 def refuses_eviction(budget: Budget, pod: Pod) -> bool:
@@ -185,9 +207,10 @@ def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str
         return None
     pods = reader.pods_on(claim.node_name)
     budgets = pdbs_after_failover(reader, safety, pods)
-    blocked_pods = describe_unevictable_pods(pods, budgets, reader.is_rolled, deadline(claim))
+    blocked_pods = describe_unevictable_pods(reader, pods, budgets, deadline(claim))
     if not blocked_pods:
-        return None
+        binding = [budget for budget in budgets if not is_operator_managed(safety, budget)]
+        return _why_unready_pods_stay(reader, claim, pods, binding)
     blocked_for_good = describe_held_pods(reader, safety, claim)
     if not blocked_for_good:
         return (
@@ -201,12 +224,29 @@ def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str
     )
 
 
+def _why_unready_pods_stay(
+    reader: Reader, claim: Claim, pods: Sequence[Pod], budgets: Sequence[Budget]
+) -> str | None:
+    kept = [
+        f"Pod {pod.key} ({_pdb_blocker(pod, budgets)})"
+        for pod in pods_to_drain(pods)
+        if is_kept_although_unready(reader, claim, pod, budgets)
+    ]
+    if not kept:
+        return None
+    return (
+        f"Karpenter cannot evict {join_for_event(kept)}, and the node has no terminationGracePeriod."
+        " A PodDisruptionBudget that lacks Ready Pods also protects the Pods that are not Ready. Repair"
+        " the workload, or set unhealthyPodEvictionPolicy: AlwaysAllow in the PodDisruptionBudget"
+    )
+
+
 def describe_held_pods(reader: Reader, safety: Safety, claim: Claim) -> dict[str, str]:
     """Describe each Pod on the NodeClaim's Node that can never be evicted and does not run to completion."""
     pods = reader.pods_on(claim.node_name)
     budgets = pdbs_after_failover(reader, safety, pods)
     lasting = (pod for pod in pods if not pod.runs_to_completion)
-    return describe_unevictable_pods(lasting, budgets, reader.is_rolled, deadline(claim))
+    return describe_unevictable_pods(reader, lasting, budgets, deadline(claim))
 
 
 def pdbs_after_failover(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
@@ -222,20 +262,18 @@ def pdbs_after_failover(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> 
 
 
 def describe_unevictable_pods(
+    reader: Reader,
     pods: Iterable[Pod],
     budgets: Sequence[Budget],
-    is_rolled: Callable[[str, str], bool],
     expiry: datetime | None = None,
 ) -> dict[str, str]:
     """Describe each Pod that Karpenter could not evict before the node expires, by ``namespace/name``.
 
-    ``expiry`` is when the node expires, or None to report only Pods that block forever. The callback
-    ``is_rolled(namespace, deployment)`` returns whether noderotation would restart that Deployment instead
-    of evicting its only Pod.
+    ``expiry`` is when the node expires, or None to report only Pods that block forever.
     """
     to_evict = (pod for pod in pods_to_drain(pods) if not pod.deleting and pod.surge_for is None)
     checked = (
-        (pod, _permanent_blocker(pod, budgets, is_rolled) or _blocker_past_expiry(pod, expiry))
+        (pod, _permanent_blocker(reader, pod, budgets) or _blocker_past_expiry(pod, expiry))
         for pod in to_evict
     )
     return {pod.key: f"Pod {pod.key} ({why})" for pod, why in checked if why}
@@ -252,9 +290,7 @@ def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
     return blocker and f"{blocker}, which is after the node expires"
 
 
-def _permanent_blocker(
-    pod: Pod, budgets: Sequence[Budget], is_rolled: Callable[[str, str], bool]
-) -> str:
+def _permanent_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> str:
     if pod.do_not_disrupt == names.TRUE:
         return names.DO_NOT_DISRUPT
     # The eviction API ignores PDBs for a Pending Pod.
@@ -268,6 +304,7 @@ def _permanent_blocker(
         or (matching[0].always_evicts_unhealthy and pod.unready)
     ):
         return ""
-    if is_replaced_by_rollout(matching[0], pod, is_rolled):
+    if is_replaced_by_rollout(reader, matching[0], pod):
         return ""
-    return f"PodDisruptionBudget {matching[0].name} never allows an eviction"
+    remark = remark_on_owner(reader, matching[0], pod)
+    return f"PodDisruptionBudget {matching[0].name} never allows an eviction{remark}"

@@ -11,11 +11,17 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from fractions import Fraction
-from typing import Final
+from typing import Final, NamedTuple
 
-from hooks.rotation.checks.budgets import is_role_pdb, opens_during_drain, read_budgets
+from hooks.rotation.checks.budgets import (
+    is_role_pdb,
+    opens_during_drain,
+    read_budgets,
+    remark_on_owner,
+)
 from hooks.rotation.checks.drain_blockers import (
     do_not_disrupt_blocker,
+    is_kept_although_unready,
     join_for_event,
     pods_to_drain,
 )
@@ -38,13 +44,23 @@ from hooks.rotation.checks.lasting import (
 )
 from hooks.rotation.health.controllers import (
     belongs_to,
+    first_unready_predecessor,
     read_health,
+    read_title,
+    read_workloads,
     ready_pods_to_move,
     workloads_of_pods,
 )
 from hooks.rotation.health.groups import peers_of
 from hooks.rotation.health.recovery import missing_pods
-from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped, format_timestamp
+from hooks.rotation.model.durations import (
+    ALWAYS,
+    NEVER,
+    ZERO,
+    add_clamped,
+    format_go_duration,
+    format_timestamp,
+)
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -60,8 +76,6 @@ JOB_REASONS: Final = frozenset({Reason.JOB_RUNNING, Reason.JOB_PROTECTED})
 _MAX_DOUBT_LENGTH: Final = 250
 _TOLERATED_SHARE: Final = Fraction(1, 4)
 """The share of a workload's Pods that may be unavailable, as in a rolling update with default settings."""
-IMMINENT_EXPIRY: Final = timedelta(hours=2)
-"""How long before a node's expiry ``onLastChance: Auto`` starts the drain that Karpenter is about to."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +99,7 @@ def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) ->
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)
         try:
-            found += _eviction_hazards(reader, safety, pod, pods, budgets)
+            found += _eviction_hazards(_Drain(reader, safety, claim, pods), pod, budgets)
         except ReadTimeoutError:
             raise
         except ReadError as error:
@@ -111,7 +125,7 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
                 f"is Terminating, and its grace period lasts until {format_timestamp(pod.ends_by)}"
             )
             doubt = "the grace period ends before Karpenter would stop the Pod"
-            in_time = Outlook(NEVER, doubt, expected_to_end=True)
+            in_time = Outlook(NEVER, doubt)
             outlook = LASTING if pod.ends_by > forced_by_karpenter(claim) else in_time
             found.append(_hazard(Reason.JOB_RUNNING, pod, why, outlook))
     return found
@@ -129,7 +143,7 @@ def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
     return Hazard(Reason.HEALTH_UNKNOWN, detail, pod)
 
 
-def forcible_from(hazards: Sequence[Hazard], safety: Safety, claim: Claim) -> datetime:
+def forcible_from(hazards: Sequence[Hazard], safety: Safety) -> datetime:
     """Return the time from which the node's last chance may override all of the hazards, or NEVER."""
     if safety.on_last_chance is OnLastChance.EXPIRE or not all(
         each.reason.traits.forcible for each in hazards
@@ -137,16 +151,12 @@ def forcible_from(hazards: Sequence[Hazard], safety: Safety, claim: Claim) -> da
         return NEVER
     if safety.on_last_chance is OnLastChance.ROTATE:
         return ALWAYS
-    expiry = deadline(claim)
-    imminent = NEVER if expiry is None else add_clamped(expiry, -IMMINENT_EXPIRY)
-    outlooks = (each.outlook for each in hazards)
-    times = (min(e.lasting_from, NEVER if e.expected_to_end else imminent) for e in outlooks)
-    return max(times, default=ALWAYS)
+    return max((each.outlook.lasting_from for each in hazards), default=ALWAYS)
 
 
 def queued_for(policy: Policy, claim: Claim, hazards: Sequence[Hazard], now: datetime) -> Queued:
     """Return the entry by which the last chance of a node with these hazards is computed."""
-    allowed = forcible_from(hazards, policy.safety, claim)
+    allowed = forcible_from(hazards, policy.safety)
     evictable = all(each.reason.traits.evictable for each in hazards)
     first = first_forced_start(policy, claim, allowed, now)
     return Queued(claim, evictable=evictable, not_before=first)
@@ -159,7 +169,7 @@ def blocking_hazard(
     blocking = [
         each
         for each in hazards
-        if not (last_chance and forcible_from((each,), policy.safety, claim) <= now)
+        if not (last_chance and forcible_from((each,), policy.safety) <= now)
         # A user who sets spec.jobs has asked for this wait, whatever workloadChecks says.
         if policy.safety.enforce or each.reason is Reason.JOB_RUNNING
     ]
@@ -218,13 +228,18 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
         yield _hazard(reason, pod, f"has {protection}", outlook_of_protection(pod, claim))
 
 
-def _eviction_hazards(
-    reader: Reader, safety: Safety, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
-) -> Iterator[Hazard]:
-    """Yield the reasons why evicting ``pod`` would fail, or would hurt its workload.
+class _Drain(NamedTuple):
+    """A drain whose hazards are being looked for. ``pods`` are all Pods that it would evict."""
 
-    ``pods`` are all Pods that the drain would evict.
-    """
+    reader: Reader
+    safety: Safety
+    claim: Claim
+    pods: Sequence[Pod]
+
+
+def _eviction_hazards(drain: _Drain, pod: Pod, budgets: Sequence[Budget]) -> Iterator[Hazard]:
+    """Yield the reasons why evicting ``pod`` would fail, or would hurt its workload."""
+    reader = drain.reader
     matching = [budget for budget in budgets if pdb_selects_pod(budget, pod)]
     roles = [pdb for pdb in matching if is_role_pdb(reader, pdb, pod)]
     # The delete waits for the failover, so the PDB of a primary matters here only if none can be expected.
@@ -233,27 +248,81 @@ def _eviction_hazards(
         outlook = Outlook(NEVER, "the primary role must move to another Pod first")
         yield _hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook)
         return
-    if not pod.ready:
-        return
     matching = [pdb for pdb in matching if pdb not in roles]
-    binding = [pdb for pdb in matching if not opens_during_drain(reader, safety, pdb, pod)]
-    refusal = Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.DISRUPTION_NOT_ALLOWED
+    if not pod.ready and not is_kept_although_unready(reader, drain.claim, pod, matching):
+        return
+    # Neither an operator nor the graceful drain learns of a deletion that is not an eviction.
+    is_evicted = not _why_deleted_at_once(pod, drain.claim)
+    binding = [
+        pdb
+        for pdb in matching
+        if not (is_evicted and opens_during_drain(reader, drain.safety, pdb, pod))
+    ]
     if len(matching) > 1:
         pdb_names = ", ".join(sorted(budget.name for budget in matching))
         why = f"matches {len(matching)} PodDisruptionBudgets ({pdb_names}) and cannot be evicted"
-        yield _hazard(refusal, pod, why, outlook_of_budgets(reader, matching))
-    elif binding and binding[0].stale:
-        why = f"the status of PodDisruptionBudget {binding[0].name} is out of date"
-        yield _hazard(Reason.HEALTH_UNKNOWN, pod, f"may not be safe to evict, because {why}")
-    elif binding and binding[0].allowed <= 0:
-        why = f"PodDisruptionBudget {binding[0].name}, which allows no disruption"
-        yield _hazard(refusal, pod, f"is covered by {why}", outlook_of_budgets(reader, binding))
+        yield _hazard(_refusal_of(pod), pod, why, outlook_of_budgets(reader, matching))
+    elif binding:
+        yield from _budget_hazards(drain, pod, binding[0])
     # A PDB that is closed whatever the workload's health must not hide that the workload is degraded.
     limits = [pdb for pdb in binding if len(matching) == 1 and not pdb.never_allows]
     if ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
-        yield from _unrecovered_hazards(reader, pod) or _degradation_hazards(
-            reader, pod, pods, limits
+        yield from (
+            _unrecovered_hazards(reader, pod)
+            or list(_degradation_hazards(reader, pod, drain.pods, limits))
+            or _ordering_hazards(reader, pod)
         )
+
+
+def _refusal_of(pod: Pod) -> Reason:
+    return Reason.JOB_PROTECTED if pod.runs_to_completion else Reason.DISRUPTION_NOT_ALLOWED
+
+
+def _why_deleted_at_once(pod: Pod, claim: Claim) -> str:
+    """Return why Karpenter would delete the Pod without an eviction when the drain begins, or else ""."""
+    grace = claim.termination_grace_period
+    if not isinstance(grace, timedelta) or pod.grace < grace:
+        return ""
+    return (
+        "Karpenter would delete the Pod without an eviction, because its grace period"
+        f" ({format_go_duration(pod.grace)}) is not shorter than the node's terminationGracePeriod"
+        f" ({format_go_duration(grace)})"
+    )
+
+
+def _budget_hazards(drain: _Drain, pod: Pod, budget: Budget) -> Iterator[Hazard]:
+    """Yield a hazard if the drain would have to override the Pod's only PDB."""
+    reader = drain.reader
+    at_once = _why_deleted_at_once(pod, drain.claim)
+    covered = f"is covered by PodDisruptionBudget {budget.name}"
+    if budget.stale:
+        why = f"the status of PodDisruptionBudget {budget.name} is out of date"
+        yield _hazard(Reason.HEALTH_UNKNOWN, pod, f"may not be safe to evict, because {why}")
+    elif budget.allowed <= 0:
+        why = f"{covered}, which allows no disruption"
+        if not pod.ready:
+            why += " even of a Pod that is not Ready (see its unhealthyPodEvictionPolicy)"
+        why += f". {at_once}" if at_once else remark_on_owner(reader, budget, pod)
+        yield _hazard(_refusal_of(pod), pod, why, outlook_of_budgets(reader, [budget]))
+    elif at_once:
+        leaving = [other for other in drain.pods if other.ready and pdb_selects_pod(budget, other)]
+        if len(leaving) > budget.allowed:
+            why = f"{covered}, which lets {budget.allowed} of the node's {len(leaving)} Pods leave"
+            outlook = outlook_of_shortage(reader, workloads_of_pods(leaving))
+            yield _hazard(_refusal_of(pod), pod, f"{why}. {at_once}", outlook)
+
+
+def _ordering_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
+    """Return a hazard if the Pod's StatefulSet would not recreate the Pod until an earlier one is Ready."""
+    workloads = workloads_of_pods((pod,))
+    awaited = first_unready_predecessor(reader, pod)
+    if not awaited:
+        return []
+    why = (
+        f"would not be recreated until Pod {awaited} is Ready, because {workloads[0].title} has"
+        " podManagementPolicy: OrderedReady"
+    )
+    return [_hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook_of_shortage(reader, workloads))]
 
 
 def _unrecovered_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
@@ -275,7 +344,7 @@ def _degradation_hazards(
 ) -> Iterator[Hazard]:
     """Yield a hazard if the Pod's workload is degraded, and the drain would leave too few of its Pods."""
     members = [pod, *(peer for peer in peers_of(reader, pod) if not peer.runs_to_completion)]
-    workloads = workloads_of_pods(members)
+    workloads = read_workloads(reader, members)
     # The health is read even if it is not needed here, because it must be known after the drain.
     healths = [read_health(reader, workload) for workload in workloads]
     # A PDB over the whole workload is the user's own limit. One PDB for each member of a quorum is not.
@@ -285,7 +354,12 @@ def _degradation_hazards(
     wanted = sum(health.size for health in healths)
     ready = sum(min(health.ready, health.size) for health in healths)
     surplus = sum(health.ready for health in healths) - ready
-    here = [other for other in pods if any(belongs_to(other, each) for each in workloads)]
+    counted = {other.key for health in healths for other in health.pods}
+    here = [
+        other
+        for other in pods
+        if other.key in counted or any(belongs_to(other, each) for each in workloads)
+    ]
     evicted = sum(other.ready for other in here)
     # A Pod that is not Ready never blocks its own node, because the rotation may be what repairs the Pod.
     degraded = wanted - ready > len(here) - evicted
@@ -293,7 +367,7 @@ def _degradation_hazards(
         Fraction(1), wanted * _TOLERATED_SHARE
     ):
         title = (
-            workloads[0].title
+            read_title(reader, workloads[0])
             if len(workloads) == 1
             else f"a group of {len(workloads)} related workloads"
         )

@@ -35,23 +35,21 @@ class Outlook(NamedTuple):
 
     lasting_from: datetime = NEVER
     doubt: str = ""
-    expected_to_end: bool = False
-    """Whether a timer, an operator or an autoscaler ends the blocker, so that every further hour can help."""
 
 
 LASTING: Final = Outlook(ALWAYS)
 UNKNOWN: Final = Outlook(NEVER, "noderotation cannot tell whether the problem will last")
 
 
-def outlook_of_age(since: ParsedTime, doubt: str, *, expected_to_end: bool = False) -> Outlook:
+def outlook_of_age(since: ParsedTime, doubt: str) -> Outlook:
     """Return the outlook of a blocker that has been there without a break since the given time."""
     lasting_from = add_clamped(since, LASTING_AGE) if isinstance(since, datetime) else NEVER
-    return Outlook(lasting_from, doubt, expected_to_end)
+    return Outlook(lasting_from, doubt)
 
 
 def outlook_of_shortage(reader: Reader, workloads: Sequence[Workload]) -> Outlook:
     """Return the outlook of degraded workloads, going by the one that lost a Pod last."""
-    since = max(short_since(reader, workload) for workload in workloads)
+    since = max((short_since(reader, workload) for workload in workloads), default=ALWAYS)
     return outlook_of_age(since, "the workload may recover")
 
 
@@ -62,7 +60,7 @@ def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:
     if known and do_not_disrupt_blocker(pod, forced):
         return LASTING
     doubt = "the protection ends before Karpenter would delete the Pod"
-    return Outlook(NEVER, doubt, expected_to_end=True)
+    return Outlook(NEVER, doubt)
 
 
 def forced_by_karpenter(claim: Claim) -> datetime:
@@ -77,7 +75,7 @@ def outlook_of_budgets(reader: Reader, budgets: Sequence[Budget]) -> Outlook:
     since = max(times, default=None) if len(budgets) > 1 else budgets[0].changed
     if owner := next((each.owner for each in budgets if each.owner), ""):
         doubt = f"the PodDisruptionBudget's owner, {owner}, may change it"
-        return outlook_of_age(since, doubt, expected_to_end=True)
+        return outlook_of_age(since, doubt)
     try:
         return LASTING if len(budgets) > 1 else _outlook_as_written(reader, budgets[0])
     except ReadTimeoutError:
@@ -96,27 +94,37 @@ def _outlook_as_written(reader: Reader, budget: Budget) -> Outlook:
     if not budget.never_allows:
         return outlook_of_age(changed, recovers)
     pods = reader.active_pods(budget.namespace, budget.selector or Selector())
+    if not budget.opens_with_more_pods:
+        # Neither a recovery nor scaling opens such a PDB. The extra Pod of a rollout can open it for a
+        # moment, so its condition may be younger than its settings.
+        times = (at for at in (changed, budget.written) if isinstance(at, datetime))
+        return _outlook_of_settings(budget, pods, min(times, default=None))
     for workload in workloads_of_pods(pods):
         health = read_health(reader, workload)
         if health.ready < health.size:
             return outlook_of_age(changed, recovers)
-        scalers = reader.autoscalers(budget.namespace) if budget.opens_with_more_pods else ()
-        for each in scalers:
-            if _scales(each, workload) and each.max_replicas > health.size:
-                doubt = f"HorizontalPodAutoscaler {each.name} can add a Pod"
-                return outlook_of_age(changed, doubt, expected_to_end=True)
+        for each in reader.autoscalers(budget.namespace):
+            if _scales(reader, each, workload) and each.max_replicas > health.size:
+                return outlook_of_age(changed, f"HorizontalPodAutoscaler {each.name} can add a Pod")
+    return _outlook_of_settings(budget, pods, changed)
+
+
+def _outlook_of_settings(budget: Budget, pods: Sequence[Pod], closed: ParsedTime) -> Outlook:
+    """Return the outlook of a PDB whose settings have forbidden all evictions since ``closed``."""
     # Anything can scale a workload, or create or edit a PDB, on a schedule.
     births = (at for at in (budget.created, *(p.created for p in pods)) if isinstance(at, datetime))
-    if isinstance(changed, datetime) and changed - min(births, default=changed) > _INSTALLATION:
+    if isinstance(closed, datetime) and closed - min(births, default=closed) > _INSTALLATION:
         doubt = "the workload's Pods could be evicted until recently"
         # Nothing shows whether a custom controller has scaled down, or has lost a Pod.
         is_complete = all(pod.has_builtin_controller for pod in pods)
-        return Outlook(add_clamped(changed, _WEEKEND if is_complete else LASTING_AGE), doubt)
+        return Outlook(add_clamped(closed, _WEEKEND if is_complete else LASTING_AGE), doubt)
     return LASTING
 
 
-def _scales(autoscaler: Autoscaler, workload: Workload) -> bool:
-    if autoscaler.target_kind in {"Deployment", "ReplicaSet", "StatefulSet"}:
-        return (autoscaler.target_kind, autoscaler.target_name) == (workload.kind, workload.name)
-    # A custom resource, such as an Argo Rollout, names the controllers of its Pods after itself.
-    return autoscaler.target_name in workload.name
+def _scales(reader: Reader, autoscaler: Autoscaler, workload: Workload) -> bool:
+    """Return whether the autoscaler's target is the workload, or the custom resource that owns it."""
+    target = (autoscaler.target_kind, autoscaler.target_name)
+    if target == (workload.kind, workload.name):
+        return True
+    controller = None if workload.labels is not None else reader.controller(*workload.identity)
+    return controller is not None and controller.owner == target

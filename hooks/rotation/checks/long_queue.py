@@ -48,7 +48,7 @@ def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | No
     last_chance = candidate.is_on_last_chance((unknown,))
     hazard = blocking_hazard((unknown,), enforced, candidate.claim, now, last_chance=last_chance)
     blocker = None if hazard is None else polled(hazard.reason, now + POLL_DELAY, hazard.detail)
-    allowed = forcible_from((unknown,), policy.safety, candidate.claim)
+    allowed = forcible_from((unknown,), policy.safety)
     return blocker and replace(blocker, forcible_from=allowed)
 
 

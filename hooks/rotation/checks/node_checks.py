@@ -205,7 +205,7 @@ def drain_harms_no_pod(candidate: Candidate) -> StartBlocker | None:
     blocker = polled(hazard.reason, now + min(delay, max(age, SHORT_RESYNC_DELAY)), hazard.detail)
     return replace(
         blocker,
-        forcible_from=forcible_from(hazards, policy.safety, claim),
+        forcible_from=forcible_from(hazards, policy.safety),
         awaits_jobs=any(each.reason in JOB_REASONS for each in hazards),
         endless_wait=_endless_wait(hazards, now) if hazard.reason is Reason.JOB_RUNNING else "",
     )

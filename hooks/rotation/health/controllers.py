@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Owner, Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
@@ -17,7 +18,9 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 MAX_COUNTED_PODS: Final = 50
 """The number of replicas above which the controller's status is used instead of a list of its Pods."""
 REVISION_HASH_LABEL: Final = "controller-revision-hash"
-_VERSION_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, REVISION_HASH_LABEL)
+ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
+"""The label by which an Argo Rollout tells its ReplicaSets apart."""
+_VERSION_LABELS: Final = (ROLLOUT_HASH_LABEL, names.POD_TEMPLATE_HASH_LABEL, REVISION_HASH_LABEL)
 APP_LABELS: Final = (names.APP_NAME_LABEL, names.APP_INSTANCE_LABEL)
 
 
@@ -39,10 +42,20 @@ class Health:
         return self.ready + self.unready if self.wanted is None else self.wanted
 
 
+class _Family(NamedTuple):
+    """The ReplicaSets of an owner whose own object is not read, such as an Argo Rollout."""
+
+    owner: Owner
+    selector: Selector
+    replica_set: str
+    """The name of the ReplicaSet through which the owner was found."""
+
+
 def workload_of(pod: Pod) -> Workload | None:
     """Return the controller that recreates the Pod, or None for a Pod without a controller.
 
-    The Pods of all ReplicaSets of a Deployment belong to that Deployment.
+    The Pods of a Deployment's or an Argo Rollout's ReplicaSets belong to that owner. A Pod does not show
+    any other owner of its ReplicaSet, so :func:`read_pods` and :func:`read_health` look that one up.
     """
     kind = pod.controller_kind
     name = pod.controller_name
@@ -51,6 +64,11 @@ def workload_of(pod: Pod) -> Workload | None:
     if not pod.has_builtin_controller:
         labels = identifying_labels(pod)
         return Workload(pod.namespace, kind, name, labels=labels, finite=pod.runs_to_completion)
+    version = pod.labels.get(ROLLOUT_HASH_LABEL, "")
+    if kind == "ReplicaSet" and name.endswith(f"-{version}"):
+        name = name.removesuffix(f"-{version}")
+        labels = (*_labels_naming(pod.labels, name), (ROLLOUT_HASH_LABEL, version))
+        return Workload(pod.namespace, "Rollout", name, labels=labels)
     suffix = f"-{pod.labels.get(names.POD_TEMPLATE_HASH_LABEL)}"
     if kind == "ReplicaSet" and name.endswith(suffix):
         kind = "Deployment"
@@ -60,16 +78,39 @@ def workload_of(pod: Pod) -> Workload | None:
 
 def identifying_labels(pod: Pod) -> tuple[tuple[str, str], ...]:
     """Return labels that all Pods of the Pod's controller can be expected to have."""
+    return _labels_naming(pod.labels, pod.controller_name)
+
+
+def _labels_naming(labels: Mapping[str, str], name: str) -> tuple[tuple[str, str], ...]:
     # Most operators label their Pods with the name of the custom resource, as in `cnpg.io/cluster: db`.
-    named = [key for key, value in pod.labels.items() if value == pod.controller_name]
-    keys = sorted(named)[:1] or [key for key in (*APP_LABELS, names.APP_LABEL) if key in pod.labels]
-    return tuple((key, pod.labels[key]) for key in keys)
+    named = [key for key, value in labels.items() if value == name]
+    keys = sorted(named)[:1] or [key for key in (*APP_LABELS, names.APP_LABEL) if key in labels]
+    return tuple((key, labels[key]) for key in keys)
 
 
 def workloads_of_pods(pods: Iterable[Pod]) -> list[Workload]:
     """Return the controllers of the given Pods, each once and sorted."""
     found = {each.identity: each for pod in pods if (each := workload_of(pod)) is not None}
     return [found[identity] for identity in sorted(found)]
+
+
+def read_workloads(reader: Reader, pods: Iterable[Pod]) -> list[Workload]:
+    """Return :func:`workloads_of_pods`, with only one entry for all ReplicaSets of the same owner."""
+    found: dict[str, Workload] = {}
+    for pod in pods:
+        for guess in workloads_of_pods((pod,)):
+            workload = guess
+            # Other owners of ReplicaSets may copy the label and the names that a Deployment uses.
+            if guess.kind == "Deployment" and reader.controller(*guess.identity) is None:
+                workload = Workload(pod.namespace, pod.controller_kind, pod.controller_name)
+            found.setdefault(read_title(reader, workload), workload)
+    return sorted(found.values(), key=lambda workload: workload.identity)
+
+
+def read_title(reader: Reader, workload: Workload) -> str:
+    """Return the workload's title, or for a ReplicaSet that has an owner, the owner's title."""
+    family = _family_of(reader, workload)
+    return workload.title if family is None else Workload(workload.namespace, *family.owner).title
 
 
 def version_of(pod: Pod) -> str | None:
@@ -79,6 +120,9 @@ def version_of(pod: Pod) -> str | None:
 
 def belongs_to(pod: Pod, workload: Workload) -> bool:
     """Return whether ``workload`` is the Pod's controller."""
+    # The records of release 0.4.0 name the ReplicaSets of an Argo Rollout.
+    if (pod.namespace, pod.controller_kind, pod.controller_name) == workload.identity:
+        return True
     own = workload_of(pod)
     return own is not None and own.identity == workload.identity
 
@@ -88,8 +132,38 @@ def ready_pods_to_move(pods: Iterable[Pod]) -> list[Pod]:
     return [pod for pod in reschedulable_pods(pods) if pod.ready]
 
 
+def _family_of(reader: Reader, workload: Workload) -> _Family | None:
+    """Return the owner of the workload's ReplicaSets, unless that is a Deployment or there is none."""
+    labels = dict(workload.labels or ())
+    if version := labels.pop(ROLLOUT_HASH_LABEL, None):
+        owner = Owner(workload.kind, workload.name)
+        return _Family(owner, Selector(tuple(labels.items())), f"{workload.name}-{version}")
+    if workload.kind != "ReplicaSet" or workload.labels is not None:
+        return None
+    controller = reader.controller(*workload.identity)
+    if controller is None or controller.owner is None or controller.selector is None:
+        return None
+    shared = _labels_naming(dict(controller.selector.match_labels), controller.owner.name)
+    return _Family(controller.owner, Selector(shared), workload.name)
+
+
+def _is_in_family(reader: Reader, pod: Pod, family: _Family) -> bool:
+    own = workload_of(pod)
+    if own is None or pod.controller_kind != "ReplicaSet":
+        return False
+    if (own.kind, own.name) == family.owner:
+        return True
+    # The name of a Deployment or a Rollout rules the Pod out without a read.
+    if own.kind != "ReplicaSet" and own.name != family.owner.name:
+        return False
+    replica_set = reader.controller(pod.namespace, "ReplicaSet", pod.controller_name)
+    return replica_set is not None and replica_set.owner == family.owner
+
+
 def selector_of(reader: Reader, workload: Workload) -> Selector | None:
     """Return a selector that matches all Pods of the workload, or None if the workload has been deleted."""
+    if family := _family_of(reader, workload):
+        return family.selector
     if workload.labels is not None:
         return Selector(workload.labels)
     controller = reader.controller(*workload.identity)
@@ -99,12 +173,17 @@ def selector_of(reader: Reader, workload: Workload) -> Selector | None:
 def read_pods(reader: Reader, workload: Workload) -> list[Pod]:
     """Return the workload's Pods that have neither finished nor begun to terminate."""
     selector = selector_of(reader, workload)
-    pods = () if selector is None else reader.active_pods(workload.namespace, selector)
-    return [pod for pod in pods if not pod.deleting and belongs_to(pod, workload)]
+    listed = () if selector is None else reader.active_pods(workload.namespace, selector)
+    pods = [pod for pod in listed if not pod.deleting]
+    if family := _family_of(reader, workload):
+        return [pod for pod in pods if _is_in_family(reader, pod, family)]
+    return [pod for pod in pods if belongs_to(pod, workload)]
 
 
 def read_health(reader: Reader, workload: Workload) -> Health:
     """Return how many Pods the workload wants and has. A workload that has been deleted wants none."""
+    if family := _family_of(reader, workload):
+        return _read_family_health(reader, workload, family)
     if workload.labels is not None:
         return _count(None, read_pods(reader, workload))
     controller = reader.controller(*workload.identity)
@@ -116,6 +195,42 @@ def read_health(reader: Reader, workload: Workload) -> Health:
         with suppress(ListTooLongError):
             return _count(controller.wanted, read_pods(reader, workload))
     return Health(controller.wanted, controller.ready, controller.unready)
+
+
+def _read_family_health(reader: Reader, workload: Workload, family: _Family) -> Health:
+    try:
+        pods = read_pods(reader, workload)
+    except ListTooLongError:
+        # The status of one ReplicaSet has to stand for a very large workload.
+        known = reader.controller(workload.namespace, "ReplicaSet", family.replica_set)
+        return Health(0) if known is None else Health(known.wanted, known.ready, known.unready)
+    existing = Counter(pod.controller_name for pod in pods)
+    wanted = 0
+    for name in sorted({family.replica_set, *existing}):
+        replica_set = reader.controller(workload.namespace, "ReplicaSet", name)
+        wanted += existing[name] if replica_set is None else replica_set.wanted
+    return _count(wanted, pods)
+
+
+def first_unready_predecessor(reader: Reader, pod: Pod) -> str:
+    """Return the name of the Pod for which an ``OrderedReady`` StatefulSet would wait to recreate ``pod``.
+
+    Return "" if there is no such Pod, or if ``pod`` has another kind of controller.
+    """
+    workload = workload_of(pod)
+    if workload is None or workload.kind != "StatefulSet" or workload.labels is not None:
+        return ""
+    controller = reader.controller(*workload.identity)
+    if controller is None or controller.first_ordinal is None:
+        return ""
+    health = read_health(reader, workload)
+    if health.ready >= health.size:
+        return ""
+    ready = {each.name for each in read_pods(reader, workload) if each.ready}
+    ordinals = range(controller.first_ordinal, controller.first_ordinal + controller.wanted)
+    in_order = [f"{workload.name}-{ordinal}" for ordinal in ordinals]
+    earlier = in_order[: in_order.index(pod.name)] if pod.name in in_order else []
+    return next((name for name in earlier if name not in ready), "")
 
 
 def _count(wanted: int | None, pods: list[Pod]) -> Health:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from hooks import names
 from hooks.rotation.model.images import Image, PullStatus
@@ -251,6 +251,13 @@ def _named_nodes(term: tuple[Requirement, ...]) -> frozenset[tuple[str, str]] | 
     return min(named, key=len, default=None)
 
 
+class Owner(NamedTuple):
+    """The object that owns a controller, such as an operator's custom resource."""
+
+    kind: str
+    name: str
+
+
 @dataclass(frozen=True, slots=True)
 class Controller:
     """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
@@ -264,6 +271,9 @@ class Controller:
     """The message of the ``ReplicaFailure`` condition, which says why no Pod can be created."""
     unavailable_since: ParsedTime = None
     """Since when a Deployment's ``Available`` condition has been false."""
+    owner: Owner | None = None
+    first_ordinal: int | None = None
+    """The number of the first Pod of a StatefulSet that creates its Pods in order, and otherwise None."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -307,6 +317,8 @@ class Budget:
     owner: str = ""
     """The kind and name of the PDB's owner, such as a database cluster, or empty."""
     created: ParsedTime = None
+    written: ParsedTime = None
+    """The latest time at which the spec can have been changed, or None if that is unknown."""
     changed: ParsedTime = None
     """When the ``DisruptionAllowed`` condition last changed."""
 

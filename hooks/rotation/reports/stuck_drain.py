@@ -88,7 +88,7 @@ def _report_endless_drain(
     policy = rotation.view.governance.policy
     safety = Safety() if policy is None else policy.safety
     budgets = _read_or_none(lambda: read_budgets(reader, safety, pods)) or []
-    unevictable = _read_or_none(lambda: describe_unevictable_pods(pods, budgets, reader.is_rolled))
+    unevictable = _read_or_none(lambda: describe_unevictable_pods(reader, pods, budgets))
     if not unevictable:
         return (), ()
     blocked_pods = join_for_event(unevictable.values())

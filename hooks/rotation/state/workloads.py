@@ -10,12 +10,14 @@ If nodes of two NodePools share a workload, the node that expires first is rotat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from hashlib import sha256
 from typing import Final
 
+from hooks import names
+from hooks.rotation.health.controllers import ROLLOUT_HASH_LABEL, read_title, workloads_of_pods
 from hooks.rotation.health.groups import group_labels, repelled_pods
 from hooks.rotation.model.decision import POLL_DELAY
 from hooks.rotation.model.durations import add_clamped, format_timestamp, parse_timestamp
@@ -24,7 +26,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import InvalidPolicy, Policy
-from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
 from hooks.rotation.model.verification import Recovering, phase_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
@@ -33,7 +35,7 @@ from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 
 _HASH_LENGTH: Final = 8
 """The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
-_REVISION_LABELS: Final = ("pod-template-hash", "rollouts-pod-template-hash")
+_REVISION_LABELS: Final = (names.POD_TEMPLATE_HASH_LABEL, ROLLOUT_HASH_LABEL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +87,11 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
             }
             workloads |= {_controller(pod)} if pod.controller_kind else set()
             workloads |= {f"{pod.namespace}/group/{labels}" for labels in group_labels(pod)}
-    return frozenset(sha256(name.encode()).hexdigest()[:_HASH_LENGTH] for name in workloads)
+    return frozenset(map(_short_hash, workloads))
+
+
+def _short_hash(name: str) -> str:
+    return sha256(name.encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def is_disrupted(pod: Pod) -> bool:
@@ -106,7 +112,24 @@ def workloads_on(reader: Reader, node: str) -> frozenset[str]:
     pods = [pod for pod in reader.pods_on(node) if is_disrupted(pod)]
     # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
-    return workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())
+    reserved = workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())
+    return reserved | frozenset(map(_short_hash, _owners_of_replica_sets(reader, pods)))
+
+
+def _owners_of_replica_sets(reader: Reader, pods: Iterable[Pod]) -> Iterator[str]:
+    """Yield the title of each owner of a ReplicaSet that the Pods' names and labels do not reveal."""
+    for workload in workloads_of_pods(pods):
+        if workload.kind != "ReplicaSet":
+            continue
+        try:
+            title = read_title(reader, workload)
+        except ReadTimeoutError:
+            raise
+        except ReadError:
+            # The check of the workload's health reports the error, and blocks the drain.
+            continue
+        if title != workload.title:
+            yield title
 
 
 def other_pools(reader: Reader, own: Pool) -> list[Pool]:

@@ -23,6 +23,7 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.selectors import Requirement, Selector
+from tests.rotation.health.objects import reader_of
 
 NOW = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)
@@ -162,10 +163,7 @@ PASSED_OVER = [
 @pytest.mark.parametrize("pod", PASSED_OVER)
 def test_a_drain_does_not_wait_for_these(pod: Pod) -> None:
     assert describe_blocking_pods((replace(pod, do_not_disrupt="true"),), (HELD,), NOW) == ()
-    assert (
-        describe_unevictable_pods((replace(pod, do_not_disrupt="true"),), (), lambda *_: False)
-        == {}
-    )
+    assert describe_unevictable_pods(reader_of(), (replace(pod, do_not_disrupt="true"),), ()) == {}
 
 
 def test_karpenter_drains_daemons_too_unless_they_tolerate_its_taint() -> None:
@@ -197,7 +195,7 @@ def test_the_order_is_by_namespace_and_name() -> None:
     ],
 )
 def test_what_never_goes(pod: Pod, never_goes: tuple[str, ...]) -> None:
-    found = describe_unevictable_pods((pod,), (), lambda *_: False)
+    found = describe_unevictable_pods(reader_of(), (pod,), ())
     assert [*found.items()] == [(pod.key, text) for text in never_goes]
 
 

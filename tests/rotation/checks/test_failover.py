@@ -77,4 +77,4 @@ def test_a_primary_whose_only_replica_is_still_joining_is_never_forced() -> None
     reader = reader_of(primary(controller_kind="Cluster"), join, pdbs=[ROLE])
     (hazard,) = find_hazards(reader, Safety(), claim("old"), NOW)
     assert "Pod shop/db-2-join-x is still setting up an instance" in hazard.detail
-    assert forcible_from([hazard], Safety(), claim("old")) == NEVER
+    assert forcible_from([hazard], Safety()) == NEVER

@@ -7,19 +7,28 @@ from dataclasses import replace
 import pytest
 
 from hooks.cluster.errors import Refused
-from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazard, find_hazards
+from hooks.protocol.controllers import parse_controller
+from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
+from hooks.rotation.checks.hazards import (
+    HAZARD_REASONS,
+    Hazard,
+    blocking_hazard,
+    find_hazards,
+    forcible_from,
+)
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.pods import Budget
+from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, Unrecovered, Workload
+from hooks.rotation.model.records import Broken, Failures, Move, Unrecovered, Workload
 from hooks.rotation.model.selectors import Selector
 from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
 OLD = claim("old", termination_grace_period=60 * MINUTE)
 CLOSED = Budget("db", "shop", app("db"), expected=3)
 OPEN = replace(CLOSED, allowed=1)
+UNREADY = pod("db-0", ready=False)
 
 
 def reasons(reader: Reader) -> list[Reason]:
@@ -70,9 +79,90 @@ def test_a_pdb_for_each_member_does_not_protect_a_quorum() -> None:
     assert reasons(reader_of(*pods, wanted=wanted, pdbs=[shared])) == []
 
 
-def test_a_closed_pdb_blocks_only_for_a_ready_pod() -> None:
-    assert reasons(reader_of(pod("db-0"), pdbs=[CLOSED])) == [Reason.DISRUPTION_NOT_ALLOWED]
-    assert reasons(reader_of(pod("db-0", ready=False), pdbs=[CLOSED])) == []
+@pytest.mark.parametrize(
+    ("member", "pdb", "blocked"),
+    [
+        pytest.param(pod("db-0"), CLOSED, True, id="Ready"),
+        pytest.param(UNREADY, CLOSED, True, id="too few Pods are Ready"),
+        pytest.param(UNREADY, replace(CLOSED, enough_healthy=True), False, id="enough are Ready"),
+        pytest.param(UNREADY, replace(CLOSED, always_evicts_unhealthy=True), False, id="always"),
+        pytest.param(replace(UNREADY, phase="Pending"), CLOSED, False, id="Pending"),
+    ],
+)
+def test_a_closed_pdb_blocks_if_the_eviction_api_would_refuse(
+    member: Pod, pdb: Budget, blocked: bool
+) -> None:
+    reader = reader_of(member, pdbs=[pdb])
+    assert reasons(reader) == [Reason.DISRUPTION_NOT_ALLOWED] * blocked
+    is_endless = why_drain_cannot_finish(reader, Safety(), claim("old")) is not None
+    assert is_endless is (blocked and not member.ready)
+
+
+def test_the_unready_pods_of_a_faulty_node_do_not_block_its_trial() -> None:
+    halted = Pool("api", failures=Failures(1, NOW, Move("gone", NOW), trial="old"))
+    assert reasons(reader_of(UNREADY, pdbs=[CLOSED], pools=[halted])) == []
+
+
+@pytest.mark.parametrize(
+    ("minutes", "allowed", "blocked"), [(90, 1, True), (60, 1, True), (90, 2, False), (5, 1, False)]
+)
+def test_pods_that_karpenter_deletes_at_once_must_fit_into_their_pdb(
+    minutes: int, allowed: int, blocked: bool
+) -> None:
+    pods = (pod(f"db-{n}", grace=minutes * MINUTE) for n in range(2))
+    reader = reader_of(*pods, wanted={"db": 2}, pdbs=[replace(OPEN, allowed=allowed)])
+    hazards = find_hazards(reader, Safety(), OLD, NOW)
+    assert ["without an eviction" in each.detail for each in hazards] == [True, True] * blocked
+    assert forcible_from(hazards, Safety()) <= NOW
+
+
+def test_no_operator_can_open_its_pdb_for_a_pod_that_is_deleted_at_once() -> None:
+    reader = reader_of(pod("db-0", grace=90 * MINUTE), pdbs=[CLOSED])
+    (hazard,) = find_hazards(reader, Safety(managed_budgets=Selector()), OLD, NOW)
+    assert "its grace period (1h30m0s) is not shorter" in hazard.detail
+
+
+@pytest.mark.parametrize(
+    ("spec", "broken", "here", "blocked"),
+    [
+        pytest.param({}, 0, [5], True, id="an earlier Pod is broken"),
+        pytest.param({}, 0, [0, 5], True, id="on the same node"),
+        pytest.param({}, 6, [5], False, id="a later Pod is broken"),
+        pytest.param({}, 0, [0], False, id="only the broken Pod moves"),
+        pytest.param({}, None, [5], False, id="healthy"),
+        pytest.param({"podManagementPolicy": "Parallel"}, 0, [5], False, id="Parallel"),
+        pytest.param({"ordinals": {"start": 1}}, 0, [5], False, id="numbered from 1"),
+    ],
+)
+def test_a_statefulset_recreates_no_pod_behind_a_broken_one(
+    spec: dict[str, object], broken: int | None, here: list[int], blocked: bool
+) -> None:
+    selector = {"matchLabels": {"app": "db"}}
+    manifest = {"metadata": {}, "spec": {"replicas": 8, "selector": selector, **spec}}
+    pods = (pod(f"db-{n}", "old" if n in here else "other", ready=n != broken) for n in range(8))
+    reader = reader_of(*pods, wanted={"db": parse_controller("StatefulSet", manifest)})
+    details = [each.detail for each in find_hazards(reader, Safety(), OLD, NOW)]
+    assert ["until Pod db-0 is Ready" in each for each in details] == [True] * blocked
+
+
+@pytest.mark.parametrize("owners", [[], [{"kind": "Grafana", "name": "main"}]])
+def test_the_graceful_drain_is_not_relied_on_for_a_deployment_with_an_owner(
+    owners: list[dict[str, str]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    labels = {"app": "db", "pod-template-hash": "5d"}
+    spec = {"selector": {"matchLabels": {"app": "db"}}}
+    deployment = parse_controller(
+        "Deployment", {"metadata": {"ownerReferences": owners}, "spec": spec}
+    )
+    reader = reader_of(
+        pod("db-5d-x", controller_kind="ReplicaSet", labels=labels),
+        wanted={"db": deployment},
+        pdbs=[replace(CLOSED, never_allows=True, expected=1)],
+    )
+    monkeypatch.setattr(reader, "is_rolled", lambda *_: True)
+    details = [each.detail for each in find_hazards(reader, Safety(), OLD, NOW)]
+    details += filter(None, [why_drain_cannot_finish(reader, Safety(), claim("old"))])
+    assert ["Grafana main owns" in each for each in details] == [True, True] * len(owners)
 
 
 def test_a_closed_pdb_protects_a_job_like_do_not_disrupt() -> None:

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from hooks.cluster.errors import OutOfTime, Refused
+from hooks.protocol.core import parse_pdb
 from hooks.rotation.checks.hazards import (
     Hazard,
     describe_outlook,
@@ -21,7 +22,7 @@ from hooks.rotation.health.shortages import shortages_on
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Owner, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety, Window
 from hooks.rotation.model.records import Shortage, Shortages
 from hooks.rotation.model.selectors import Selector
@@ -30,12 +31,13 @@ from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim, po
 HOUR, DAY = 60 * MINUTE, timedelta(days=1)
 # NOW is a Sunday at 20:00. The node expires on Monday of the following week at 14:00.
 EXPIRY = NOW + 7 * DAY + 18 * HOUR
-IMMINENT = EXPIRY - 2 * HOUR
 OLD = claim("old", expire_after=EXPIRY - LAST_WEEK, termination_grace_period=HOUR)
 POLICY = replace(DEFAULT_POLICY, windows=(Window("UTC", frozenset({2, 5}), 60, 300),))
 LAST_WINDOW = NOW + 5 * DAY + 5 * HOUR
 STRICT = Budget("db", "shop", app("db"), never_allows=True, expected=1)
 SCALER = Autoscaler("db", "shop", "StatefulSet", "db", 3)
+CUSTOM = Autoscaler("main", "shop", "Database", "main", 3)
+OWNED = Controller(app("db"), 1, owner=Owner("Database", "main"))
 
 
 def hazards_of(*pods: Pod, wanted: int | Controller = 1, **objects: Any) -> list[Hazard]:
@@ -46,7 +48,7 @@ def hazards_of(*pods: Pod, wanted: int | Controller = 1, **objects: Any) -> list
 
 
 def allowed(*pods: Pod, **objects: Any) -> datetime:
-    return forcible_from(hazards_of(*pods, **objects), Safety(), OLD)
+    return forcible_from(hazards_of(*pods, **objects), Safety())
 
 
 @pytest.mark.parametrize(
@@ -54,13 +56,14 @@ def allowed(*pods: Pod, **objects: Any) -> datetime:
     [
         pytest.param({}, {}, ALWAYS, id="it can never open"),
         pytest.param({"owner": "Cluster db"}, {}, NEVER, id="an operator owns it"),
-        pytest.param({"never_allows": False}, {}, IMMINENT, id="it is only exhausted"),
-        pytest.param({}, {"wanted": 2}, IMMINENT, id="a Pod is missing"),
+        pytest.param({"never_allows": False}, {}, NEVER, id="it is only exhausted"),
+        pytest.param({}, {"wanted": 2}, NEVER, id="a Pod is missing"),
         pytest.param({}, {"scalers": [SCALER]}, NEVER, id="an autoscaler can add a Pod"),
         pytest.param({}, {"scalers": [replace(SCALER, max_replicas=1)]}, ALWAYS, id="at its limit"),
         pytest.param({}, {"scalers": [replace(SCALER, target_name="db2")]}, ALWAYS, id="another's"),
-        pytest.param({}, {"scalers": [replace(SCALER, target_kind="Db")]}, NEVER, id="custom"),
-        pytest.param({}, {"scalers": Refused(403, "forbidden")}, IMMINENT, id="no permission"),
+        pytest.param({}, {"scalers": [replace(CUSTOM, target_name="d")]}, ALWAYS, id="a prefix"),
+        pytest.param({}, {"scalers": [CUSTOM], "wanted": OWNED}, NEVER, id="its owner's"),
+        pytest.param({}, {"scalers": Refused(403, "forbidden")}, NEVER, id="no permission"),
         pytest.param({"opens_with_more_pods": False}, {"scalers": [SCALER]}, ALWAYS, id="zero"),
         pytest.param({"changed": LAST_WEEK + MINUTE}, {}, ALWAYS, id="it was never open"),
         pytest.param({"created": NOW, "changed": NOW}, {}, NOW + 3 * DAY, id="newer than its Pod"),
@@ -72,6 +75,33 @@ def test_a_pdb_is_lasting_if_it_can_never_open_or_has_been_closed_for_a_week(
     changes: dict[str, Any], objects: dict[str, Any], expected: datetime
 ) -> None:
     assert allowed(pdbs=[replace(STRICT, **changes)], **objects) == expected
+
+
+TODAY = NOW.isoformat()
+EDIT = {"fieldsV1": {"f:spec": {}}, "time": LAST_WEEK.isoformat()}
+STATUS = {"fieldsV1": {"f:status": {}}, "time": TODAY}
+
+
+@pytest.mark.parametrize(
+    ("metadata", "expected"),
+    [
+        pytest.param({}, ALWAYS, id="never edited"),
+        pytest.param({"generation": 2, "managedFields": [EDIT, STATUS]}, ALWAYS, id="edited early"),
+        pytest.param({"generation": 2}, NOW + 3 * DAY, id="possibly edited today"),
+        pytest.param({"creationTimestamp": TODAY}, NOW + 3 * DAY, id="created today"),
+    ],
+)
+def test_a_rollout_does_not_renew_a_pdb_that_no_number_of_replicas_can_open(
+    metadata: dict[str, Any], expected: datetime
+) -> None:
+    closed = {"type": "DisruptionAllowed", "status": "False", "lastTransitionTime": TODAY}
+    identity = {"name": "db", "namespace": "shop", "creationTimestamp": LAST_WEEK.isoformat()}
+    pdb = {
+        "metadata": identity | {"generation": 1} | metadata,
+        "spec": {"maxUnavailable": 0, "selector": {"matchLabels": {"app": "db"}}},
+        "status": {"observedGeneration": 2, "expectedPods": 1, "conditions": [closed]},
+    }
+    assert allowed(pdbs=[parse_pdb(pdb)]) == expected
 
 
 def test_a_sync_that_runs_out_of_time_concludes_nothing() -> None:
@@ -109,7 +139,7 @@ def test_a_protection_is_lasting_only_if_karpenter_would_cut_it_short(
 def test_a_degraded_workload_is_lasting_a_week_after_its_last_pod_failed() -> None:
     down = (pod(f"db-{n}", "other", ready=False, ready_since=NOW - n * DAY) for n in (1, 2))
     assert allowed(pod("db-0"), *down, wanted=3) == NOW + 6 * DAY
-    assert allowed(pod("db-0"), pod("db-1", "other", ready=False), wanted=3) == IMMINENT
+    assert allowed(pod("db-0"), pod("db-1", "other", ready=False), wanted=3) == NEVER
 
 
 @pytest.mark.parametrize(
@@ -136,7 +166,7 @@ def test_a_group_of_workloads_is_lasting_a_week_after_the_last_of_them_lost_a_po
     ]
     reader = reader_of(here, *down, wanted={"a": 1, "b": 1, "c": 1})
     hazards = find_hazards(reader, Safety(), OLD, NOW)
-    assert forcible_from(hazards, Safety(), OLD) == NOW + 6 * DAY
+    assert forcible_from(hazards, Safety()) == NOW + 6 * DAY
 
 
 @pytest.mark.parametrize(
