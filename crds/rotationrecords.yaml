@@ -181,6 +181,13 @@ spec:
                   type: integer
                   minimum: 0
                   description: The number of workloads that did not fit into the list.
+                forcedPods:
+                  type: array
+                  maxItems: 250
+                  description: The Pods that Karpenter deleted without an eviction.
+                  items:
+                    type: string
+                    maxLength: 512
                 node:
                   type: object
                   description: The node that the record is about.
@@ -472,6 +479,13 @@ spec:
                               type: integer
                               minimum: 0
                               description: The number of workloads that did not fit into the list.
+                            forcedPods:
+                              type: array
+                              maxItems: 250
+                              description: The Pods that Karpenter deleted without an eviction.
+                              items:
+                                type: string
+                                maxLength: 512
                             successorReadyAt:
                               type: string
                               format: date-time

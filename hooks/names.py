@@ -177,6 +177,8 @@ FAILOVERS: Final = PREFIX + "failovers"
 """The PDBs, as ``namespace/name``, whose primaries were on the node when this attempt cordoned it."""
 SPREAD_RELAXED: Final = PREFIX + "spread-relaxed"
 """``"true"`` once this attempt has stopped waiting for a node that keeps the Pods' preferred spread."""
+LONGEST_GRACE: Final = PREFIX + "longest-grace"
+"""The longest grace period of the Pods on a draining node, if that is longer than Kubernetes' default."""
 WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 """The ``started-at`` time of an attempt whose successor was up, but whose delete had to wait too long.
 

@@ -17,6 +17,7 @@ from forecast.history.period import EPOCH, Period, format_age
 from forecast.history.unknowns import Unknown, time_after_period, unknowns_of
 from forecast.wording import counted
 from hooks.history.model import BlockedBy, Outcome
+from hooks.history.records import describe_forced_pods
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ZERO, format_human_duration
 
@@ -44,6 +45,8 @@ class AgeReport:
     incidents: Sequence[PoolIncident]
     origin: str
     images: ImageCheck | None
+    forced_pods: Sequence[str] = ()
+    """The Pods that Karpenter deleted without an eviction in the rotations of the period."""
 
     @property
     def is_about_ages(self) -> bool:
@@ -179,6 +182,8 @@ class AgeReport:
             )
         if others := self.ended - Counter({Outcome.ROTATED.value: self.rotated}):
             yield f"Nodes that were deleted without a rotation: {describe_counts(others)}."
+        if self.forced_pods:
+            yield describe_forced_pods(self.forced_pods)
         for sentence in summarize_incidents(self.incidents):
             yield f"{sentence} `noderotation history` has the details."
 
@@ -230,7 +235,11 @@ def build_age_report(
         stated = {each.message for each in check.doubts}
         unknowns = [*check.doubts, *(each for each in unknowns if each.message not in stated)]
     incidents = incidents_of(archive, period)
-    return AgeReport(period, limit, pools, rows, unknowns, notes, incidents, archive.origin, check)
+    records = (record for record in archive.records if record.times.ended_at in period)
+    forced = [pod for record in records for pod in record.forced_pods]
+    return AgeReport(
+        period, limit, pools, rows, unknowns, notes, incidents, archive.origin, check, forced
+    )
 
 
 def _age_verdict(age: NodeAge, limit: timedelta | None) -> Verdict | None:

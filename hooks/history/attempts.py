@@ -27,6 +27,7 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import open_occurrence
 
 MAX_WORKLOADS: Final = 30
+_MAX_FORCED_PODS: Final = 250
 MAX_MESSAGE: Final = 1024
 """The longest message that the CRDs allow, in a record and in an inventory."""
 _MODES: Final = {Mode.SURGE: "Surge", Mode.RECREATE: "Recreate", Mode.FALLBACK: "Fallback"}
@@ -152,11 +153,18 @@ def combine(old: Attempt, new: Attempt) -> Attempt:
         ended.ended_at,
         ended.message,
         ended.outcome,
+        _joined_pods(old.forced_pods, new.forced_pods),
     )
 
 
+def _joined_pods(known: Iterable[str], more: Iterable[str]) -> tuple[str, ...]:
+    return tuple(sorted({*known, *more})[:_MAX_FORCED_PODS])
+
+
 def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attempt:
-    """Return the attempt with its end, if the applied decision ends the attempt and keeps the node."""
+    """Return the attempt with the decision's forced Pods, or with its end if the decision keeps the node."""
+    if decision.forced_pods:
+        return replace(attempt, forced_pods=_joined_pods(attempt.forced_pods, decision.forced_pods))
     anchor = lane_key(decision.lane, names.ACTIVE_ROTATION)
     if decision.step not in _STEPS_THAT_KEEP_THE_NODE or anchor not in decision.annotations:
         return attempt

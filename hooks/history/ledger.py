@@ -237,10 +237,10 @@ class Ledger:
         is_prompt = seen >= self.coverage.started and gone - seen <= SILENCE
         self._nodes[uid] = replace(node, gone_at=gone, last_seen_at=None if is_prompt else seen)
 
-    def lacks_a_cause(self) -> bool:
-        """Return whether a node seems to be gone whose cause another replica may have stored."""
+    def may_lack_details(self) -> bool:
+        """Return whether a node seems gone whose cause or forced Pods another replica may have stored."""
         return self._last is not None and any(
-            uid not in self._claims and (node.cause is None or node.cause is Outcome.DELETED)
+            uid not in self._claims and node.cause in {None, Outcome.DELETED, Outcome.ROTATED}
             for uid, node in self._nodes.items()
         )
 

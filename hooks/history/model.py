@@ -102,6 +102,8 @@ class RotationRecord:
     successor: Successor | None = None
     workloads: tuple[str, ...] = ()
     more_workloads: int = 0
+    forced_pods: tuple[str, ...] = ()
+    """The Pods, as ``namespace/name``, that Karpenter deleted without an eviction."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +126,7 @@ class Attempt:
     message: str = ""
     outcome: Outcome | None = None
     """Failed or Cancelled, once the end of the attempt is certain."""
+    forced_pods: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -70,7 +70,9 @@ def is_vague(node: TrackedNode) -> bool:
 
 def essence(node: TrackedNode) -> tuple[object, ...]:
     """Return the part of an entry whose change is worth a write. Other changes wait for the next write."""
-    ends = tuple((each.started_at, each.ended_at, each.outcome) for each in node.attempts)
+    ends = tuple(
+        (each.started_at, each.ended_at, each.outcome, each.forced_pods) for each in node.attempts
+    )
     return node.cause, node.reason, node.deleting_since, node.gone_at, ends
 
 

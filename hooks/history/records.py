@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from hooks.history.attempts import MAX_MESSAGE
 from hooks.history.endings import NODEPOOL_DELETED, UNUSED_SUCCESSOR
 from hooks.history.model import Attempt, NodeFacts, Outcome, RotationRecord, Times, TrackedNode
+from hooks.rotation.model.name_lists import format_name_list
 
+_MAX_PODS_NAMED: Final = 3
 _MESSAGES: Final[dict[str, str]] = {
     Outcome.ROTATED: "noderotation rotated the node.",
     Outcome.EXPIRED: "Karpenter deleted the node, because its expireAfter had run out.",
@@ -51,7 +54,16 @@ def records_of(pool: str, policy: str, uid: str, node: TrackedNode) -> Iterator[
         detail = f" ({node.reason})" if node.reason else ""
         message = f"{end.message} This{detail} ended an attempt to rotate the node."
         end = replace(end, message=message)
+    if running is not None and running.forced_pods:
+        message = f"{end.message} {describe_forced_pods(running.forced_pods)}"
+        end = replace(end, message=message[:MAX_MESSAGE])
     yield end if running is None else _with_attempt(end, running)
+
+
+def describe_forced_pods(pods: Sequence[str]) -> str:
+    """Return a sentence that names the first of the Pods that Karpenter deleted without an eviction."""
+    noun = "Pod" if len(pods) == 1 else "Pods"
+    return f"Karpenter force-deleted {noun} {format_name_list(pods, _MAX_PODS_NAMED)}."
 
 
 def _facts(uid: str, node: TrackedNode, ended: datetime) -> NodeFacts:
@@ -88,4 +100,5 @@ def _with_attempt(record: RotationRecord, attempt: Attempt) -> RotationRecord:
         successor=attempt.successor,
         workloads=attempt.workloads,
         more_workloads=attempt.more_workloads,
+        forced_pods=attempt.forced_pods,
     )

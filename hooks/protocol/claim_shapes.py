@@ -48,6 +48,7 @@ class ClaimAnnotations(TypedDict, total=False):
     spread_relaxed: Annotated[str, Field(alias=names.SPREAD_RELAXED)]
     waited_attempt: Annotated[str, Field(alias=names.WAITED_ATTEMPT)]
     failovers: Annotated[str, Field(alias=names.FAILOVERS)]
+    longest_grace: Annotated[str, Field(alias=names.LONGEST_GRACE)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
     due: Annotated[str, Field(alias=names.DUE)]

@@ -174,6 +174,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         spread_relaxed=annotations.get("spread_relaxed") == names.TRUE,
         waited_attempt=parse_timestamp(annotations.get("waited_attempt")),
         failovers=annotations.get("failovers") or "",
+        longest_grace=parse_karpenter_duration(annotations.get("longest_grace")),
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),

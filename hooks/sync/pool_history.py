@@ -60,7 +60,7 @@ class PoolHistory:
     def write(self, clients: Clients, now: datetime) -> None:
         """Create the records that are due, and then update the inventory. Raise ClusterError on failure."""
         ledger, refusal = self.ledger, None
-        if ledger.lacks_a_cause():
+        if ledger.may_lack_details():
             self._must_read = True
         for attempts_left in reversed(range(_MAX_WRITE_ATTEMPTS)):
             if self._must_read:

@@ -39,6 +39,13 @@ def selected(flags: str) -> list[str]:
     return [f"{each['node']['nodeClaim']} {each['outcome']}" for each in found["records"]]
 
 
+@pytest.mark.parametrize(
+    "command", ["history", "history --node api-a", "history -o json", "report"]
+)
+def test_the_forced_pods_of_a_rotation_are_named(command: str) -> None:
+    assert "shop/db-0" in said(command, *healthy(), record("api-a", forced_pods=("shop/db-0",)))
+
+
 def test_the_summary_comes_first_and_what_went_wrong_before_the_rest() -> None:
     result = run("history", *NIGHT)
     assert result.exit_code == 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -277,3 +278,21 @@ def test_a_deleted_nodepool_gets_its_last_records_and_its_history_expires() -> N
         assert stage.differences("api") == []
         stage.pause(5400)
         assert (stage.records(), stage.inventories()) == ([], {})
+
+
+@pytest.mark.parametrize(
+    ("pod_grace", "is_blocked", "is_forced"),
+    [(1, False, False), (1, True, True), (60, True, True), (600, False, True)],
+)
+def test_the_record_names_the_pods_that_karpenter_deleted_without_an_eviction(
+    pod_grace: int, is_blocked: bool, is_forced: bool
+) -> None:
+    shape = replace(ONE_NODE, grace="3m", wishes={"terminationGracePeriodSeconds": pod_grace})
+    with governed(shape) as (stage, driver):
+        (pod,) = (f"{NAMESPACE}/{each['metadata']['name']}" for each in driver.world.pods())
+        if is_blocked:
+            driver.world.block_drains()
+        rotate_one(driver)
+        (record,) = stage.records()
+        assert record.get("forcedPods", []) == [pod] * is_forced
+        assert (pod in record["message"]) is is_forced

@@ -173,6 +173,8 @@ class Decision:
     """The number of NodeClaims that will be rotated early. It is counted together with ``eligible``."""
     awaited: str | None = None
     """The value for the NodePool's ``awaited`` annotation. See :mod:`hooks.rotation.state.workloads`."""
+    forced_pods: tuple[str, ...] = ()
+    """The Pods that Karpenter is deleting without an eviction, for the rotation's record."""
     findings: tuple[Finding, ...] = ()
     figures: PoolGauges = PoolGauges()
     lane: int = 1

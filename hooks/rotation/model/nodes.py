@@ -67,6 +67,7 @@ class Claim:
     waited_attempt: ParsedTime = None
     failovers: str = ""
     """The PDBs whose primaries the attempt's cordon has asked to fail over, separated by commas."""
+    longest_grace: ParsedDuration = None
     larger_node: str | None = None
     spread_relaxed: bool = False
     surge_claim: str | None = None

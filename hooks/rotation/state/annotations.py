@@ -28,6 +28,7 @@ ATTEMPT_KEYS: Final = (
     names.FROZEN_ATTEMPT,
     names.WAITED_ATTEMPT,
     names.FAILOVERS,
+    names.LONGEST_GRACE,
     names.LARGER_NODE,
     names.SPREAD_RELAXED,
     names.PRE_PULL,

@@ -35,6 +35,11 @@ from hooks.rotation.reports.events import (
     deleted_without_successor_event,
     pods_may_wait_events,
 )
+from hooks.rotation.reports.forced_pods import (
+    find_forced_pods,
+    record_longest_grace,
+    watch_for_forced_pods,
+)
 from hooks.rotation.reports.safety_events import forced_drain_events
 from hooks.rotation.reports.stuck_drain import report_drain_problems
 from hooks.rotation.state.annotations import (
@@ -68,10 +73,11 @@ def delete(rotation: GovernedRotation) -> Decision:
         claim=rotation.claim.name,
         writes=(
             *protect_successor(rotation),
-            rotation.patch(MARK_DRAINING),
+            rotation.patch(MARK_DRAINING | record_longest_grace(rotation)),
             *_warn_and_delete(rotation),
         ),
         reports=_drain_started_lines(rotation),
+        forced_pods=find_forced_pods(rotation, rotation.now).keys,
     )
 
 
@@ -89,9 +95,13 @@ def delete_without_successor(rotation: GovernedRotation) -> Decision:
         Reason.FORCEFUL_FALLBACK if rotation.lane.mode is Mode.FALLBACK else Reason.DRAIN_STARTED,
         claim=claim.name,
         # Both writes are checked against the API server just before they are sent.
-        writes=(rotation.patch(MARK_DRAINING), *_warn_and_delete(rotation)),
+        writes=(
+            rotation.patch(MARK_DRAINING | record_longest_grace(rotation)),
+            *_warn_and_delete(rotation),
+        ),
         reports=(candidate_selected_line(rotation), *_drain_started_lines(rotation)),
         events=(deleted_without_successor_event(rotation.view), *warnings),
+        forced_pods=find_forced_pods(rotation, rotation.now).keys,
     )
 
 
@@ -105,6 +115,7 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
             writes=(*protect_successor(rotation), *_warn_and_delete(rotation)),
             reports=_drain_started_lines(rotation),
             events=() if rotation.is_surge else (deleted_without_successor_event(rotation.view),),
+            forced_pods=find_forced_pods(rotation, rotation.now).keys,
         )
     # The NodePool's `active-rotation-state` annotation has been lost. This sync only restores the
     # annotation, and a later sync deletes the NodeClaim.
@@ -218,7 +229,8 @@ def draining(rotation: Rotation) -> Decision:
         # The sync that deleted the NodeClaim may have crashed before it emitted this Event.
         events = (deleted_without_successor_event(rotation.view), *events)
     wait = review_drain(rotation, since)
-    next_sync = delay_until_next_sync(now, add_clamped(since, max_drain_time))
+    forced = watch_for_forced_pods(rotation, since)
+    next_sync = delay_until_next_sync(now, add_clamped(since, max_drain_time), forced.next_look)
     decided = {} if lane.delete_decided else record_delete_decision(lane, None, since)
     return Decision(
         Step.DRAINING,
@@ -229,6 +241,7 @@ def draining(rotation: Rotation) -> Decision:
         resync_after=min(next_sync, wait.resync_after),
         reports=lines,
         events=events,
+        forced_pods=forced.keys,
     )
 
 

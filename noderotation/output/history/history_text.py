@@ -17,6 +17,7 @@ from forecast.history.unknowns import distinct
 from forecast.wording import counted, short_node_name
 from hooks import names
 from hooks.history.model import Outcome, RotationRecord
+from hooks.history.records import describe_forced_pods
 from noderotation.output.history.explained_table import Entry, explained_table
 from noderotation.output.layout import Screen
 
@@ -101,6 +102,8 @@ def _summary(history: History) -> Iterator[str]:
             f" The median took {format_age(median_low(durations))}, and the longest"
             f" {format_age(max(durations))}."
         )
+    if forced := [pod for record in records for pod in record.forced_pods]:
+        yield describe_forced_pods(forced)
     pools = Counter(record.node_pool for record in rotated)
     if len(pools) > 1:
         yield f"Rotated by NodePool: {', '.join(f'{name} {n:,}' for name, n in pools.most_common())}."
@@ -162,6 +165,7 @@ def _cells(record: RotationRecord, history: History) -> Sequence[str]:
         "" if record.mode == "Surge" else record.mode,
         "last chance" * record.last_chance,
         "canary" * record.canary,
+        "forced Pods" * bool(record.forced_pods),
     )
     return (
         history.period.briefly(times.ended_at),

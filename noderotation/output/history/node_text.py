@@ -98,6 +98,7 @@ def _record_lines(
         ("Phases", _join(*_phases(record, period))),
         ("Successor", _successor(record)),
         ("Workloads", workloads if with_workloads else ""),
+        ("Forced", ", ".join(record.forced_pods)),
     )
     heading = screen.wrap(f"{title} ({remarks})" if remarks else title)
     return ["", *heading, *_labelled(iter(details), screen)]

@@ -68,7 +68,8 @@ def test_a_failover_that_cannot_be_checked_has_not_happened() -> None:
 def test_max_unavailable_protects_a_role_only_if_it_selects_one_instance() -> None:
     zero = replace(ROLE, expected=2, opens_with_more_pods=False)
     everyone = replace(zero, name="all", selector=Selector())
-    reader = reader_of(primary(), pod("db-1", "other"), pdbs=[zero, everyone])
+    counted = replace(everyone, name="two", opens_with_more_pods=True)
+    reader = reader_of(primary(), pod("db-1", "other"), pdbs=[zero, everyone, counted])
     assert [each.budget for each in primaries_on(reader, "old")] == [zero]
 
 

@@ -162,6 +162,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "frozen-attempt",
             "waited-attempt",
             "failovers",
+            "longest-grace",
             "larger-node",
             "spread-relaxed",
             "pre-pull",
