@@ -94,6 +94,8 @@ Written when the rotation starts, and again when noderotation decides to delete 
 LAST_CHANCE: Final = PREFIX + "last-chance"
 """The name of the NodeClaim being rotated, if its rotation started on its last chance."""
 
+HAS_PRIMARY: Final = PREFIX + "has-primary"
+"""Set to "true" if the old node ran a database's primary when its rotation started."""
 FOR_DRIFT: Final = PREFIX + "for-drift"
 """The name of the NodeClaim being rotated, if drift was the only reason for its rotation."""
 

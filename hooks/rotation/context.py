@@ -323,6 +323,9 @@ class GovernedRotation(Rotation):
     @lazy
     def primaries(self) -> list[Primary]:
         """The primaries of databases on the old node, whose operators may fail over at the cordon."""
+        # The start has read the node's Pods, so other rotations need not do that again before the cordon.
+        if not self.lane.has_primary and not self.awaits_failover:
+            return []
         return primaries_on(self.reader, self.claim.node_name)
 
     @property

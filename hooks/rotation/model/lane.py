@@ -62,6 +62,7 @@ class Lane:
     moving: Annotated[Move | None, Stored(names.MOVING)] = None
     last_chance: Annotated[str | None, Stored(names.LAST_CHANCE)] = None
     for_drift: Annotated[str | None, Stored(names.FOR_DRIFT)] = None
+    has_primary: Annotated[bool, Stored(names.HAS_PRIMARY)] = False
     successor_size: Annotated[str | None, Stored(names.SUCCESSOR_SIZE)] = None
     waiting: Annotated[frozenset[str] | None, Stored(names.WAITING)] = None
     """The workloads that a drain still reserves while it only waits, or None for any other rotation."""

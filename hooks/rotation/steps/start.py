@@ -8,6 +8,7 @@ from functools import partial
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.failover import primaries_on
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
 from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker, start_blocker
@@ -148,6 +149,8 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     # The delete guard can work out a node's own last chance, but not one that the queue causes.
     if selection.last_chance:
         changes[names.LAST_CHANCE] = candidate.claim.name
+    if primaries_on(candidate.reader, candidate.claim.node_name):
+        changes[names.HAS_PRIMARY] = names.TRUE
     if candidate.size:
         changes[names.SUCCESSOR_SIZE] = candidate.size
     return changes

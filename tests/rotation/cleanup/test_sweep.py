@@ -137,6 +137,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "moving",
             "last-chance",
             "for-drift",
+            "has-primary",
             "successor-size",
             "verifying",
             "last-verified",
