@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.hazards import blocking_hazard, forcible_from, health_unknown
@@ -26,8 +25,6 @@ from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError,
 from hooks.rotation.model.reasons import SkipReason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_requests import reschedulable_pods
-
-_ARGO_REVISION_LABEL: Final = "rollouts-pod-template-hash"
 
 
 def no_unscheduled_pods_in_long_queue(candidate: Candidate) -> StartBlocker | None:
@@ -88,9 +85,6 @@ def _blocker_among(candidate: Candidate, namespace: str, selector: Selector) -> 
     """
     situation = candidate.situation
     workloads = candidate.workloads | situation.lane.last_workloads
-    # All ReplicaSets of an Argo Rollout are one workload.
-    labels = tuple(each for each in selector.match_labels if each[0] != _ARGO_REVISION_LABEL)
-    selector = replace(selector, match_labels=labels)
     for most in (UNSCHEDULED_SAMPLE, LIST_LIMIT):
         pods = candidate.reader.unscheduled_pods(namespace, selector, most)
         blocker = blocker_for_unscheduled(pods, workloads, situation.policy, situation.now)

@@ -11,6 +11,7 @@ from hooks.rotation.health.controllers import (
     belongs_to,
     read_health,
     read_pods,
+    read_workloads,
     ready_pods_to_move,
     version_of,
     workload_of,
@@ -51,7 +52,11 @@ def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Wor
     """Yield each workload that has a stable, Ready Pod on the Node, with its current numbers of Pods."""
     # A Pod whose template names its node cannot recover anywhere else.
     pods = (p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation)
-    for workload in workloads_of_pods(pod for pod in pods if is_stable(pod, now)):
+    stable = [pod for pod in pods if is_stable(pod, now)]
+    workloads = workloads_of_pods(stable)
+    with suppress(ReadError):
+        workloads = read_workloads(reader, stable)
+    for workload in workloads:
         try:
             health = read_health(reader, workload)
         except ReadTimeoutError:

@@ -16,6 +16,7 @@ from hooks.rotation.health.controllers import (
     version_of,
     workloads_of_pods,
 )
+from hooks.rotation.health.recovery import count_before_drain, missing_pods
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
@@ -61,6 +62,14 @@ def test_two_lanes_do_not_drain_the_stable_pod_and_the_canary_together(
     pods = replica(label, "stable", "old"), replica(label, "canary", "other")
     reader = cluster(kind, label, *pods)
     assert workloads_on(reader, "old") & workloads_on(reader, "other")
+
+
+@pytest.mark.parametrize(("kind", "label"), OWNERS)
+def test_the_verification_counts_the_pods_of_all_replica_sets(kind: str, label: str) -> None:
+    stable, canary = replica(label, "stable", "old"), replica(label, "canary", "other")
+    (moved,) = count_before_drain(cluster(kind, label, stable, canary), "old", NOW)
+    assert missing_pods(cluster(kind, label, canary), moved, NOW) == 1
+    assert missing_pods(cluster(kind, label, stable, canary), moved, NOW) == 0
 
 
 def test_an_unreadable_replica_set_is_still_reserved_by_its_own_name() -> None:
