@@ -261,7 +261,10 @@ def other_remains(world: World, pool: str) -> list[str]:
         for mark in _marks_of(claim)
     ]
     closed = (node for node in of_pool(world, "Node", pool) if label(node, CLOSED))
-    found += [f"{CLOSED} on Node {node['metadata']['name']}" for node in closed]
+    # A halt keeps its faulty Nodes closed for as long as it lasts.
+    halt = record_in(annotation(world["NodePool"].get(("", pool)), VERIFICATION_FAILED))
+    names = (node["metadata"]["name"] for node in closed)
+    found += [f"{CLOSED} on Node {name}" for name in names if name not in halt.get("faulty", ())]
     own = (f"noderotation-surge-{pool}-", f"{PRE_PULL}{pool}-")
     return found + [f"Pod {name}" for _, name in world["Pod"] if name.startswith(own)]
 

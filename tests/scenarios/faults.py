@@ -45,6 +45,8 @@ def fail_pod(world: World, name: str) -> None:
 def crash_pod(world: World, name: str, ran: timedelta, now: datetime) -> None:
     """Put a Pod into a crash loop, in which its container was last OOM-killed after running for ``ran``."""
     pod = world.api.patch("Pod", name, {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
+    # The annotation of a Node takes precedence over that of its Pods.
+    world.annotate_node(pod["spec"]["nodeName"], {kubelets.READY_AFTER: "never"})
     podstatus.restarted(pod, now - ran, is_ready=True)
     podstatus.restarted(pod, now - ran, is_ready=True)
     podstatus.oom_killed(pod, now)
