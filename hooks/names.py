@@ -186,6 +186,8 @@ WAITED_ATTEMPT: Final = PREFIX + "waited-attempt"
 
 For example, the attempt waited for a canary or for a degraded workload. Its timeout is not a failure.
 """
+FAILURE_CAUSE: Final = PREFIX + "failure-cause"
+"""Why the new node of an attempt that timed out could not take Pods. It stays until the next attempt."""
 
 PRE_PULL: Final = PREFIX + "pre-pull"
 """The progress and the result of the attempt's pre-pull (JSON).
@@ -229,7 +231,9 @@ CORDONED: Final = PREFIX + "cordoned"
 EXCLUDE_FROM_LOAD_BALANCERS: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
 """Kubernetes' label that makes load balancer controllers deregister a Node."""
 EXCLUDED_BY_US: Final = "noderotation"
-"""The value that noderotation gives that label. It never changes a label with another value."""
+"""The value that noderotation gives that label. It never changes a label that already excludes the Node."""
+EXCLUDED_BY_US_FROM: Final = "noderotation-was-"
+"""The start of the value that replaces one such as ``false``. The rest is the value to restore."""
 DEREGISTERED_AT: Final = PREFIX + "deregistered-at"
 """When the wait for ``surge.deregistrationDelay`` last began (RFC 3339). It stays until the attempt ends."""
 

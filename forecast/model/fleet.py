@@ -209,7 +209,7 @@ class Fleet:
         del namespace, service
         return frozenset()
 
-    def pod_events(self, uid: str) -> tuple[str, ...]:
+    def pod_events(self, uid: str) -> tuple[()]:
         """Return nothing, because a forecast does not read Events."""
         del uid
         return ()

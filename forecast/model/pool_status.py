@@ -133,7 +133,7 @@ def pool_status_of(
     blockers = [
         *_describe_blocked_drains(fleet, obs, rotations),
         *_describe_skipped_nodes(pool, remaining),
-        *_describe_failed_pre_pulls(obs),
+        *_describe_failed_attempts(obs),
         *_describe_waiting_nodes(queue, decision),
     ]
     timers = Timers(
@@ -271,12 +271,15 @@ def _describe_skipped_nodes(pool: Pool, remaining: Sequence[SimulatedNode]) -> I
             yield _describe_skip(node.claim, node.skip_cause, pool)
 
 
-def _describe_failed_pre_pulls(obs: Observation) -> Iterator[str]:
+def _describe_failed_attempts(obs: Observation) -> Iterator[str]:
     for claim in obs.claims:
         # The record of a pre-pull stays only after an attempt that the pre-pull made fail.
         if claim.pre_pull is not None and claim.state is ClaimState.FAILED:
             detail = causes.with_period(claim.pre_pull.detail)
             yield f"The last attempt to rotate NodeClaim {claim.name} failed in the pre-pull. {detail}"
+        elif claim.failure_cause and claim.state is ClaimState.FAILED:
+            detail = causes.with_period(claim.failure_cause)
+            yield f"The last attempt to rotate NodeClaim {claim.name} failed. {detail}"
 
 
 def _describe_waiting_nodes(queue: _QueueStatus, decision: Decision) -> Iterator[str]:

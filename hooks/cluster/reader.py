@@ -34,6 +34,7 @@ from hooks.protocol.core import (
     parse_pod_leniently,
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.pod_events import parse_pod_events
 from hooks.protocol.services import parse_endpoint_nodes, parse_service
 from hooks.protocol.storage import (
     is_single_node_claim,
@@ -44,7 +45,7 @@ from hooks.protocol.storage import (
 from hooks.protocol.sync_errors import parse_rejection
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
+from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
@@ -139,11 +140,11 @@ class ApiReader:
         rejections = filter(None, map(parse_rejection, events))
         return max((found for found in rejections if found[0] >= since), default=(since, ""))[1]
 
-    def pod_events(self, uid: str) -> tuple[str, ...]:
-        """Return the messages of the Events about a Pod in noderotation's namespace."""
+    def pod_events(self, uid: str) -> tuple[PodEvent, ...]:
+        """Return the Events about a Pod in noderotation's namespace, with the latest one last."""
         fields = f"regarding.uid={escape_field_value(uid)}"
         events = self.api.list_all(resources.EVENTS, fields, LIST_LIMIT, namespace=self.namespace)
-        return tuple(str(event.get("note")) for event in events)
+        return parse_pod_events(events)
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Read the named Deployment, ReplicaSet, StatefulSet or Job. Return None if it does not exist."""

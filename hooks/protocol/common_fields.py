@@ -145,3 +145,13 @@ def parse_taints(shapes: Iterable[TaintShape] | None) -> tuple[Taint, ...]:
     return tuple(
         Taint(shape["key"], shape["effect"], shape.get("value") or "") for shape in shapes or ()
     )
+
+
+def condition_problem(conditions: Iterable[ConditionDetail] | None, kind: str) -> str:
+    """Return the message of the condition of type ``kind`` if that condition reports a failure, or ""."""
+    for condition in conditions or ():
+        # Karpenter gives this reason to each condition that it has not evaluated yet.
+        is_evaluated = condition.get("reason") != "AwaitingReconciliation"
+        if condition["type"] == kind and condition["status"] != CONDITION_TRUE and is_evaluated:
+            return condition.get("message") or ""
+    return ""

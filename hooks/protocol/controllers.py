@@ -10,12 +10,14 @@ from hooks.protocol.common_fields import (
     ConditionDetail,
     OwnerShape,
     is_condition_true,
+    parse_quantities,
     replica_failure,
     transition_time,
 )
-from hooks.protocol.core_shapes import ObjectMeta, SelectorShape
+from hooks.protocol.core_shapes import ObjectMeta, ResourcesShape, SelectorShape
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.pods import Autoscaler, Controller, Owner
+from hooks.rotation.model.quantity import Resources
 
 _JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMet")
 
@@ -29,9 +31,25 @@ class _Ordinals(TypedDict, total=False):
     start: StrictInt | None
 
 
+class _Container(TypedDict, total=False):
+    name: str | None
+    resources: ResourcesShape | None
+
+
+class _PodSpec(TypedDict, total=False):
+    containers: list[_Container] | None
+    initContainers: list[_Container] | None
+    resources: ResourcesShape | None
+
+
+class _Template(TypedDict, total=False):
+    spec: _PodSpec | None
+
+
 class _Spec(TypedDict, total=False):
     podManagementPolicy: str | None
     ordinals: _Ordinals | None
+    template: _Template | None
     selector: SelectorShape | None
     replicas: StrictInt | None
     parallelism: StrictInt | None
@@ -94,6 +112,7 @@ def parse_controller(kind: str, value: object) -> Controller:
         ready=ready or 0,
         unready=max((existing or 0) - (ready or 0), 0),
         problem=replica_failure(conditions),
+        template_requests=_template_requests((spec.get("template") or {}).get("spec") or {}),
         unavailable_since=None if available else transition_time(conditions, "Available"),
         owner=_owner(shape["metadata"].get("ownerReferences") or []),
         first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
@@ -110,6 +129,21 @@ def _owner(references: list[OwnerShape]) -> Owner | None:
     """Return the owner with ``controller: true``, or else the first owner. Operators write both forms."""
     first = max(references, key=lambda each: bool(each.get("controller")), default=None)
     return None if first is None else Owner(first["kind"], first["name"])
+
+
+def _template_requests(spec: _PodSpec) -> dict[str, Resources]:
+    pod_level = (spec.get("resources") or {}).get("requests")
+    found = {"": parse_quantities(pod_level, "spec.template.spec.resources")}
+    containers = (spec.get("initContainers") or []) + (spec.get("containers") or [])
+    for container in containers:
+        found[container.get("name") or ""] = _requests(container.get("resources") or {})
+    return {name: requests for name, requests in found.items() if requests}
+
+
+def _requests(resources: ResourcesShape) -> Resources:
+    # As in Kubernetes, a limit without a request counts as the request.
+    amounts = {**(resources.get("limits") or {}), **(resources.get("requests") or {})}
+    return parse_quantities(amounts, "spec.template.spec")
 
 
 def _job_size(spec: _Spec, status: _Status) -> int:

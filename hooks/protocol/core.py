@@ -16,6 +16,7 @@ from hooks.protocol import placement
 from hooks.protocol.common_fields import (
     READY,
     OwnerShape,
+    condition_problem,
     is_condition_true,
     parse_quantities,
     parse_taints,
@@ -42,7 +43,7 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Budget, Container, Pod
 from hooks.rotation.model.quantity import Resources
-from hooks.rotation.successor.node_health import UNHEALTHY_STATUS
+from hooks.rotation.successor.node_health import reports_fault
 from hooks.rotation.successor.pod_requests import max_resources
 
 _ALWAYS: Final = "Always"
@@ -168,10 +169,11 @@ def node_from(shape: NodeShape) -> Node:
         ready=is_condition_true(status.get("conditions"), READY),
         deleting=bool(meta.get("deletionTimestamp")),
         faults=tuple(
-            entry["type"]
+            f"{entry['type']}={entry['status']}"
             for entry in status.get("conditions") or ()
-            if UNHEALTHY_STATUS.get(entry["type"]) == entry["status"]
+            if reports_fault(entry["type"], entry["status"])
         ),
+        ready_problem=condition_problem(status.get("conditions"), READY),
         taints=parse_taints(spec.get("taints")),
         allocatable=None
         if allocatable is None
@@ -226,6 +228,7 @@ def pod_from(shape: PodShape) -> Pod:
         pod_requests=parse_quantities(pod_level.get("requests"), "spec.resources.requests"),
         pod_limits=parse_quantities(pod_level.get("limits"), "spec.resources.limits"),
         pod_granted=_granted_resources(status) if pod_level else None,
+        may_be_resized=meta.get("generation") != 1 and "vpa_updates" not in annotations,
         resize_infeasible=_is_resize_infeasible(status),
         node_selector=spec.get("nodeSelector") or {},
         required_node_terms=placement.node_terms(
@@ -320,6 +323,7 @@ def _container(shape: ContainerShape, status: ResourceStatus, field: str) -> Con
         limits=parse_quantities(resources.get("limits"), f"{field}.resources.limits"),
         restartable=shape.get("restartPolicy") == _ALWAYS,
         granted=_granted_resources(status),
+        name=shape.get("name") or "",
     )
 
 

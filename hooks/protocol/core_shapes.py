@@ -32,6 +32,7 @@ class KnownAnnotations(TypedDict, total=False):
     closed_at: Annotated[str, Field(alias=names.CLOSED_AT)]
     rollout_restart: Annotated[str, Field(alias=names.POD_TEMPLATE_RESTARTED_AT)]
     mirror: Annotated[str, Field(alias=names.MIRROR_ANNOTATION)]
+    vpa_updates: Annotated[str, Field(alias="vpaUpdates")]
     daemon: Annotated[str, Field(alias=names.DAEMON_POD_ANNOTATION)]
 
 

@@ -24,6 +24,7 @@ from hooks.protocol.common_fields import (
     CONDITION_TRUE,
     READY,
     ConditionDetail,
+    condition_problem,
     parse_quantities,
     parse_requirements,
     parse_taints,
@@ -113,6 +114,7 @@ def parse_nodeclaim(value: object) -> Claim:
         allocatable=None
         if allocatable is None
         else parse_quantities(allocatable, "status.allocatable"),
+        launch_problem=condition_problem(status.get("conditions"), "Launched"),
         drifted_at=transition_time(status.get("conditions"), _DRIFTED),
         capacity=parse_quantities(status.get("capacity"), "status.capacity") or None,
         conditions=tuple(
@@ -178,6 +180,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),
+        failure_cause=annotations.get("failure_cause", ""),
         due_requested=annotations.get("due") == names.TRUE,
     )
 

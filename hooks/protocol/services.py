@@ -2,13 +2,27 @@
 
 from __future__ import annotations
 
+from typing import Final, NotRequired
+
 from pydantic import StrictBool
 from typing_extensions import TypedDict
 
-from hooks.protocol.core_shapes import ObjectMeta
+from hooks.protocol.common_fields import Name
 from hooks.protocol.validation import from_object
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.services import Service
+
+_IP_TARGETS: Final = {
+    "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type": "ip",
+    "service.beta.kubernetes.io/aws-load-balancer-type": "nlb-ip",
+}
+"""The annotations with which a Service asks for a load balancer that targets its Pods' IP addresses."""
+
+
+class _ServiceMeta(TypedDict):
+    name: Name
+    namespace: NotRequired[str | None]
+    annotations: NotRequired[dict[str, str] | None]
 
 
 class _ServiceSpec(TypedDict, total=False):
@@ -17,7 +31,7 @@ class _ServiceSpec(TypedDict, total=False):
 
 
 class _ServiceShape(TypedDict):
-    metadata: ObjectMeta
+    metadata: _ServiceMeta
     spec: _ServiceSpec
 
 
@@ -38,11 +52,13 @@ def parse_service(value: object) -> Service:
     """Parse a Service, or raise ShapeError if ``value`` is not a valid one."""
     shape = from_object(_ServiceShape, value)
     meta, spec = shape["metadata"], shape["spec"]
+    annotations = meta.get("annotations") or {}
+    has_ip_targets = any(annotations.get(key) == value for key, value in _IP_TARGETS.items())
     return Service(
         meta["name"],
         meta.get("namespace") or "",
         Selector(tuple((spec.get("selector") or {}).items())),
-        local=spec.get("externalTrafficPolicy") == "Local",
+        local=spec.get("externalTrafficPolicy") == "Local" and not has_ip_targets,
     )
 
 

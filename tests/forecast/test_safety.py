@@ -429,3 +429,16 @@ def test_recreate_continues_once_a_newer_node_has_registered(since: str, rotatio
 def test_the_advice_for_a_halt_names_the_pool(output: str) -> None:
     text = run(f"plan --all --for 3d --output {output}", policy(), HALTED, A).stdout
     assert "Fix the cause of the failure, or run `noderotation resume api`." in text
+
+
+def test_the_status_quotes_why_the_last_attempt_got_no_node() -> None:
+    marks = {
+        names.STATE: "failed",
+        names.FAILED_AT: at("-1m"),
+        names.RETRY_COUNT: "1",
+        "noderotation.io/failure-cause": "The subnet has no free address",
+    }
+    failed = node("a", "44h")
+    failed["items"][0]["metadata"].setdefault("annotations", {}).update(marks)
+    text = " ".join(run("status", policy(NIGHT), pool(), failed).stdout.split())
+    assert "rotate NodeClaim a failed. The subnet has no free address." in text

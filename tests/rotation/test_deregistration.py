@@ -85,6 +85,7 @@ def test_without_a_delay_no_service_is_read_and_no_label_is_set() -> None:
         [expose({}, selector={"app": "elsewhere"})],
         [expose({"node-peer": True})],
         [set_label("true")],
+        [expose(BOTH), set_label("false", "node-peer")],
     ],
 )
 def test_the_delete_waits_if_no_service_needs_the_node(changes: list[Change]) -> None:
@@ -112,6 +113,36 @@ def test_the_only_target_of_a_local_service_is_never_taken_out(changes: list[Cha
     assert exclusion(run.cluster) is None
     (note,) = notes(run.cluster, names.DEREGISTRATION_SKIPPED)
     assert "/web (externalTrafficPolicy: Local)" in note
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "waits"),
+    [
+        ("nlb-target-type", "ip", True),
+        ("type", "nlb-ip", True),
+        ("nlb-target-type", "instance", False),
+    ],
+)
+def test_a_local_service_with_ip_targets_does_not_need_its_node(
+    annotation: str, value: str, *, waits: bool
+) -> None:
+    run = started(expose({"node-old": True}))
+    annotations = {f"service.beta.kubernetes.io/aws-load-balancer-{annotation}": value}
+    run.cluster.objects["services"]["web"]["metadata"]["annotations"] = annotations
+    assert (seconds_to_delete(run) > 30) is waits
+
+
+@pytest.mark.parametrize("value", ["false", "0"])
+@pytest.mark.parametrize("interrupt", [abort, freeze])
+def test_a_label_that_excludes_nothing_is_overwritten_and_later_restored(
+    value: str, interrupt: Change
+) -> None:
+    run = started(set_label(value))
+    until(run, is_waiting)
+    assert exclusion(run.cluster) == f"noderotation-was-{value}"
+    interrupt(run)
+    until(run, lambda stage: exclusion(stage) == value)
+    assert not is_deleted(run.cluster)
 
 
 def test_the_node_returns_while_another_rotation_has_taken_out_the_other_target() -> None:

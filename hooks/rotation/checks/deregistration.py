@@ -82,7 +82,7 @@ def plan_deregistration(
 
 def deregistered_since(claim: Claim, node: Node | None, now: datetime) -> datetime | None:
     """Return since when the current attempt has kept the Node out of its load balancers, or None."""
-    if node is None or names.EXCLUDE_FROM_LOAD_BALANCERS not in node.labels:
+    if node is None or not node.excluded:
         return None
     at = node.deregistered_at
     started = claim.started_at
@@ -188,4 +188,4 @@ def _is_in_load_balancers(node: Node) -> bool:
         taint.key in {names.DISRUPTED_TAINT, names.AUTOSCALER_DELETION_TAINT}
         for taint in node.taints
     )
-    return node.ready and not leaving and names.EXCLUDE_FROM_LOAD_BALANCERS not in node.labels
+    return node.ready and not leaving and not node.excluded

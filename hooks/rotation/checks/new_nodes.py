@@ -17,6 +17,7 @@ from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.taints import first_untolerated_taint, placeholder_tolerations
 
 _MAX_NODES: Final = 5
+_MAX_QUOTE_LENGTH: Final = 500
 
 
 def _possible_successors(obs: Observation, old: Claim) -> list[Claim]:
@@ -71,13 +72,9 @@ def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
 def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str:
     node = reader.node(new.node_name) if new.node_name else None
     if node is None:
-        return (
-            f"The node of the new NodeClaim {new.name} has not joined the cluster. Check that"
-            " NodeClaim's conditions and Karpenter's log"
-        )
+        return _describe_missing_node(new)
     if not node.ready or node.unschedulable:
-        state = "cordoned" if node.ready else "not Ready"
-        return f"The new Node {node.name} is {state}. Check the Node's conditions and Events"
+        return _describe_unready_node(node)
     old_node = reader.node(old.node_name)
     # A startup taint keeps the node uninitialized even if every Pod tolerates it.
     pods = reschedulable_pods(reader.pods_on(old.node_name)) if new.initialized else ()
@@ -90,7 +87,7 @@ def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str
             f"The new Node {node.name} still has the taint {' and the taint '.join(taints)}. Check the"
             " agent that should remove the taint, such as a storage or network driver"
         )
-    if problem := health_problem(node, old_node):
+    if problem := health_problem(node, old_node) or _describe_stuck_placeholder(obs, reader, node):
         return problem
     misfit = check_pods_fit(reader, obs.pool, old, node)
     # A full node may have been launched for other Pods.
@@ -98,3 +95,48 @@ def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str
         return ""
     found = daemon_hazard(reader, old, node), misfit
     return ". ".join(each.detail for each in found if each is not None)
+
+
+def _describe_missing_node(new: Claim) -> str:
+    if new.launch_problem:
+        return (
+            f"Karpenter could not launch the new NodeClaim {new.name}, and reports"
+            f" {_quote(new.launch_problem)}"
+        )
+    return (
+        f"The node of the new NodeClaim {new.name} has not joined the cluster. Check Karpenter's log"
+        " and the machine's boot log"
+    )
+
+
+def _describe_unready_node(node: Node) -> str:
+    if node.ready_problem:
+        return f"The new Node {node.name} is not Ready, and reports {_quote(node.ready_problem)}"
+    state = "cordoned" if node.ready else "not Ready"
+    return f"The new Node {node.name} is {state}. Check the Node's conditions and Events"
+
+
+def _describe_stuck_placeholder(obs: Observation, reader: Reader, node: Node) -> str:
+    """Return what the kubelet says about a placeholder Pod that has not started on the Node, or ""."""
+    pending = (pod for pod in obs.placeholders if pod.phase == "Pending")
+    pod = next((pod for pod in pending if pod.node_name == node.name), None)
+    if pod is None:
+        return ""
+    causes = [pod.problem]
+    # The status of a Pod that gets no network or volume says only ContainerCreating.
+    if pod.problem in {"", "ContainerCreating"}:
+        with suppress(ReadError):
+            causes += (
+                f"{event.reason}: {event.message}"
+                for event in reader.pod_events(pod.uid)
+                if event.is_warning and event.reason != "FailedScheduling"
+            )
+    return causes[-1] and (
+        f"The new Node {node.name} is Ready, but the placeholder Pod has not started there. The"
+        f" kubelet reports {_quote(causes[-1])}"
+    )
+
+
+def _quote(message: str) -> str:
+    is_long = len(message) > _MAX_QUOTE_LENGTH
+    return f'"{message[:_MAX_QUOTE_LENGTH]}..."' if is_long else f'"{message}"'

@@ -19,6 +19,7 @@ from hooks.rotation.checks.failing_pods import blocker_of_any_drain
 from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
+from hooks.rotation.checks.resized_pods import with_template_sizes
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -202,9 +203,9 @@ def _check_images(reader: Reader, policy: Policy, claim: Claim, host: Node) -> O
 def _first_pod_not_fitting(
     reader: Reader, pool: Pool, claim: Claim, node: Node
 ) -> FitFailure | None:
-    pods = pods_with_volumes(reader, claim.node_name)
-    pods_to_move = reschedulable_pods(pods)
     old_node = reader.node(claim.node_name) or Node(claim.node_name)
+    pods = with_template_sizes(reader, old_node, pods_with_volumes(reader, claim.node_name))
+    pods_to_move = reschedulable_pods(pods)
     if any(volume.driver for pod in pods_to_move for volume in pod.volumes):
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))
     else:

@@ -16,6 +16,8 @@ from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
 from hooks.rotation.model.selectors import Requirement
 
 _ASSUMED_RETRY_COUNT: Final = 4
+_FALSE_VALUES: Final = frozenset({"false", "False", "FALSE", "f", "F", "0"})
+"""The label values that Kubernetes' service controller parses as false."""
 
 
 class ClaimState(StrEnum):
@@ -72,13 +74,16 @@ class Claim:
     spread_relaxed: bool = False
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
+    failure_cause: str = ""
     due_requested: bool = False
-    # The next five fields are set only if the NodeClaim was read from the API server. They are empty if the
+    # The next six fields are set only if the NodeClaim was read from the API server. They are empty if the
     # NodeClaim came from Metacontroller's request.
     requirements: tuple[Requirement, ...] = ()
     allocatable: Resources | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
     capacity: Resources | None = None
+    launch_problem: str = ""
+    """The message of a ``Launched`` condition that is not true."""
     drifted_at: ParsedTime = None
     """When the ``Drifted`` condition last changed."""
     # The last four fields are set whatever the source of the NodeClaim is.
@@ -139,7 +144,9 @@ class Node:
     created: ParsedTime = None
     kubelet_version: str = ""
     faults: tuple[str, ...] = ()
-    """The types of the known health conditions that report a fault."""
+    """The conditions that report a fault, each as ``type=status``."""
+    ready_problem: str = ""
+    """The message of a ``Ready`` condition that is not true."""
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
     closed_at: ParsedTime = None
@@ -178,7 +185,13 @@ class Node:
     @property
     def excluded_by_us(self) -> bool:
         """Whether noderotation, rather than a user or Karpenter, keeps the Node out of load balancers."""
-        return self.labels.get(names.EXCLUDE_FROM_LOAD_BALANCERS) == names.EXCLUDED_BY_US
+        value = self.labels.get(names.EXCLUDE_FROM_LOAD_BALANCERS, "")
+        return value == names.EXCLUDED_BY_US or value.startswith(names.EXCLUDED_BY_US_FROM)
+
+    @property
+    def excluded(self) -> bool:
+        """Whether a label keeps the Node out of load balancers."""
+        return self.labels.get(names.EXCLUDE_FROM_LOAD_BALANCERS, "false") not in _FALSE_VALUES
 
     @property
     def marked(self) -> bool:

@@ -30,6 +30,7 @@ class Container:
     # The larger of the resources that the kubelet has allocated and those that the container runs with.
     granted: Resources | None = None
     """The resources that the container really has, which differ from the spec during an in-place resize."""
+    name: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +131,8 @@ class Pod:
     """The type, status and message of each of the Pod's conditions."""
     created: ParsedTime = None
     controller_name: str = ""
+    may_be_resized: bool = field(default=False, compare=False)
+    """False if the Pod's spec has never changed, or if a VerticalPodAutoscaler sizes its replacement too."""
     resize_infeasible: bool = False
     pod_granted: Resources | None = None
     """The Pod-level resources that the kubelet has allocated or applied. See :attr:`Container.granted`."""
@@ -259,6 +262,15 @@ class Owner(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
+class PodEvent:
+    """An Event about a Pod."""
+
+    reason: str
+    message: str
+    is_warning: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Controller:
     """A Deployment, ReplicaSet, StatefulSet or Job, reduced to its selector and its numbers of Pods."""
 
@@ -274,6 +286,8 @@ class Controller:
     owner: Owner | None = None
     first_ordinal: int | None = None
     """The number of the first Pod of a StatefulSet that creates its Pods in order, and otherwise None."""
+    template_requests: Mapping[str, Resources] = field(default_factory=dict)
+    """The requests in the Pod template, by container name. The Pod-level requests have the name ""."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,15 @@ from typing import Final, ParamSpec, Protocol, TypeVar
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume, pdb_selects_pod
+from hooks.rotation.model.pods import (
+    Autoscaler,
+    Budget,
+    Controller,
+    Pod,
+    PodEvent,
+    Volume,
+    pdb_selects_pod,
+)
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.services import Service
 
@@ -76,8 +84,8 @@ class Reader(Protocol):
     def placeholder_rejection(self, pool_uid: str, since: datetime) -> str:
         """Return the latest rejection of one of a NodePool's placeholder Pods since a time, or ""."""
 
-    def pod_events(self, uid: str) -> tuple[str, ...]:
-        """Return the messages of the Events about a Pod in noderotation's namespace."""
+    def pod_events(self, uid: str) -> tuple[PodEvent, ...]:
+        """Return the Events about a Pod in noderotation's namespace, with the latest one last."""
 
     def controller(self, namespace: str, kind: str, name: str) -> Controller | None:
         """Return the named Deployment, ReplicaSet, StatefulSet or Job, or None if it does not exist."""

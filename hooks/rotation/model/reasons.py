@@ -284,7 +284,7 @@ class Reason(StrEnum):
         meaning="a node that expires soon is about to be drained without waiting for a new node",
     )
     SURGE_PENDING = stage(
-        "SurgePending", Topic.PROGRESS, OnDelete.STOP, event=None,
+        "SurgePending", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
         meaning="noderotation is waiting for the replacement node to become ready",
     )
     SURGE_UNSCHEDULABLE = stage(

@@ -16,4 +16,7 @@ class Service:
     selector: Selector
     """The Pods that can be endpoints. Without ``spec.selector``, any Pod can be one."""
     local: bool
-    """Whether a load balancer reaches a Pod only through its own node (``externalTrafficPolicy: Local``)."""
+    """Whether a load balancer reaches a Pod only through its own node (``externalTrafficPolicy: Local``).
+
+    A load balancer whose targets are the Pods' IP addresses reaches them through no node.
+    """

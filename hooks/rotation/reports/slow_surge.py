@@ -69,7 +69,13 @@ def explain_slow_surge(
         return why, detail
     if why is Reason.SURGE_PENDING and rotation.host is not None and not rotation.host.ready:
         why = Reason.HOST_NOT_READY
-    if why in {Reason.SURGE_UNSCHEDULABLE, Reason.HOST_NOT_READY, Reason.HOST_NOT_INITIALIZED}:
+    is_starting = why in {
+        Reason.SURGE_UNSCHEDULABLE,
+        Reason.HOST_NOT_READY,
+        Reason.HOST_NOT_INITIALIZED,
+    }
+    is_bound = rotation.host is not None and not rotation.placeholder_is_running
+    if is_starting or (why is Reason.SURGE_PENDING and is_bound):
         detail = (
             explain_new_node(rotation.view.obs, rotation.brief_reader, rotation.claim) or detail
         )

@@ -32,6 +32,7 @@ ATTEMPT_KEYS: Final = (
     names.LARGER_NODE,
     names.SPREAD_RELAXED,
     names.PRE_PULL,
+    names.FAILURE_CAUSE,
 )
 """The annotations of a NodeClaim that are removed when an attempt ends."""
 _DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)

@@ -98,9 +98,19 @@ def deregister_change(node: Node, claim: str, at: datetime | None) -> NodeChange
         return None
     key = names.EXCLUDE_FROM_LOAD_BALANCERS
     if at is None:
-        return NodeChange(labels={key: None} if node.excluded_by_us else {})
-    labels = {} if key in node.labels else {key: names.EXCLUDED_BY_US}
+        return NodeChange(labels={key: _exclusion_to_restore(node)} if node.excluded_by_us else {})
+    previous = node.labels.get(key)
+    value = names.EXCLUDED_BY_US if previous is None else names.EXCLUDED_BY_US_FROM + previous
+    labels = {} if node.excluded else {key: value}
     return NodeChange({names.DEREGISTERED_AT: format_timestamp(at)}, labels)
+
+
+def _exclusion_to_restore(node: Node) -> str | None:
+    """Return the value that the exclusion label had before noderotation set it, or None if it had none."""
+    _, _, previous = node.labels[names.EXCLUDE_FROM_LOAD_BALANCERS].partition(
+        names.EXCLUDED_BY_US_FROM
+    )
+    return previous or None
 
 
 def unprotect_change(node: Node) -> NodeChange | None:
@@ -120,7 +130,7 @@ def unprotect_change(node: Node) -> NodeChange | None:
         annotations[names.DEREGISTERED_AT] = None
     labels: dict[str, str | None] = {}
     if node.excluded_by_us:
-        labels[names.EXCLUDE_FROM_LOAD_BALANCERS] = None
+        labels[names.EXCLUDE_FROM_LOAD_BALANCERS] = _exclusion_to_restore(node)
     if node.surge_for_label is not None:
         labels[names.SURGE_FOR] = None
     if node.avoided is not None:

@@ -18,6 +18,7 @@ from hooks import names
 from hooks.rotation.checks.guards import create_guard
 from hooks.rotation.checks.new_nodes import is_node_launched_for
 from hooks.rotation.checks.pre_delete import created_during_attempt
+from hooks.rotation.checks.resized_pods import with_template_sizes
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import NEVER, add_clamped
@@ -208,7 +209,7 @@ def _new_placeholder(
     If no new node could replace the old node, the result has no manifest and its ``detail`` explains why.
     """
     obs = rotation.view.obs
-    pods = pods_with_volumes(rotation.reader, node.name)
+    pods = with_template_sizes(rotation.reader, node, pods_with_volumes(rotation.reader, node.name))
     built = build_placeholder(
         pool,
         rotation.policy,

@@ -230,9 +230,9 @@ class _Pull:
 
         The Pod's status is the same in both cases. Only its Events differ.
         """
-        events: tuple[str, ...] = ()
+        events: list[str] = []
         with suppress(ReadError):
-            events = self._rotation.reader.briefly().pod_events(pod.uid)
+            events = [each.message for each in self._rotation.reader.briefly().pod_events(pod.uid)]
         for message in events:
             if "no volume plugin matched" in message:
                 failure = PullStatus(reason="FailedMount", message=message)

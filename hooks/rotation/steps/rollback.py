@@ -85,7 +85,8 @@ def roll_back(rotation: GovernedRotation) -> Decision:
     ):
         change = record_successor(rotation) if claim.surge_claim is None else {}
         change |= record_freeze(rotation)
-        change |= _record_wait(rotation) if reason is Reason.ROTATION_FAILED else {}
+        if reason is Reason.ROTATION_FAILED:
+            change |= _record_wait(rotation) or _record_cause(rotation)
         return Decision(
             Step.ROLL_BACK,
             Reason.WITHDRAWING,
@@ -128,8 +129,11 @@ def _end_overdue_or_aborted(
         return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
     if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
         return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
-    text = _ABORTS[reason] if rotation.aborted else _explain_timeout(rotation)
-    return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
+    if rotation.aborted:
+        return _fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
+    cause = _cause_of_timeout(rotation)
+    text = _explain_timeout(rotation, cause)
+    return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
@@ -147,6 +151,7 @@ def retry(rotation: GovernedRotation) -> Decision:
     changes: Changes = {
         names.STATE: ClaimState.PENDING,
         names.STARTED_AT: format_timestamp(rotation.now),
+        names.FAILURE_CAUSE: None,
     }
     start_event = started_event(rotation.view, rotation.claim, rotation.now)
     return Decision(
@@ -193,17 +198,20 @@ def _fail_attempt(
     reason: Reason,
     text: str,
     cleanup: tuple[Write, ...] = (),
+    *,
+    cause: str = "",
 ) -> Decision:
     """Return the changes that end the rotation and record the attempt as failed.
 
     The old NodeClaim is marked ``failed`` and its retry count is increased. ``cleanup`` contains the API
-    requests that delete unused new nodes.
+    requests that delete unused new nodes. ``cause`` is kept on the old NodeClaim, because those nodes go.
     """
     claim = rotation.claim
     retry_count = min(claim.failed_attempts + 1, MAX_RETRY_COUNT)
     event = events.failed_event(rotation.view, claim, retry_count, text)
     changes = record_attempt_end(ClaimState.FAILED, rotation.now) | {
-        names.RETRY_COUNT: str(retry_count)
+        names.RETRY_COUNT: str(retry_count),
+        names.FAILURE_CAUSE: cause or None,
     }
     if not _failed_for_capacity(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
@@ -289,6 +297,12 @@ def _record_wait(rotation: GovernedRotation) -> Changes:
     return {names.WAITED_ATTEMPT: format_timestamp(started_at)}
 
 
+def _record_cause(rotation: GovernedRotation) -> Changes:
+    """Return the annotation that keeps the cause of a timeout, which may go with the placeholder Pod."""
+    cause = "" if rotation.claim.failure_cause else _cause_of_timeout(rotation)
+    return {names.FAILURE_CAUSE: cause} if cause else {}
+
+
 def _reason_to_wait(rotation: GovernedRotation) -> Objection | None:
     """Return what keeps the old node from being drained whatever the successor is like, or None."""
     # Return None if the API server does not respond quickly, so that the rollback is not delayed.
@@ -321,7 +335,7 @@ def _is_opted_out(rotation: GovernedRotation) -> bool:
     return node is not None and node.opted_out
 
 
-def _explain_timeout(rotation: GovernedRotation) -> str:
+def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
     """Return the message for an attempt that has timed out."""
     if _is_opted_out(rotation):
         return (
@@ -335,13 +349,16 @@ def _explain_timeout(rotation: GovernedRotation) -> str:
             "The placeholder Pod that makes Karpenter provision the replacement node could not be "
             f"created {waited}. {later}. {advise_on_rejection(placeholder_rejection(rotation))}"
         )
-    return f"No replacement node was ready {waited}. {later}. {_advice_after_timeout(rotation)}"
-
-
-def _advice_after_timeout(rotation: GovernedRotation) -> str:
-    """Return what is wrong with the new node, or else where to look for the cause of a timeout."""
     general = "Check the NodeClaim's earlier Events and Karpenter's log for the cause"
-    return explain_new_node(rotation.view.obs, rotation.reader.briefly(), rotation.claim) or general
+    return f"No replacement node was ready {waited}. {later}. {cause or general}"
+
+
+def _cause_of_timeout(rotation: GovernedRotation) -> str:
+    """Return what is wrong with the new node, or "" if that is not known."""
+    claim = rotation.claim
+    return claim.failure_cause or explain_new_node(
+        rotation.view.obs, rotation.reader.briefly(), claim
+    )
 
 
 def _was_frozen(rotation: GovernedRotation) -> bool:
@@ -408,6 +425,8 @@ def _unreported_failure(rotation: GovernedRotation) -> tuple[EmitEvent, LogLine]
         "The attempt was rolled back, and noderotation will try again later. Check the"
         " NodeClaim's earlier Events for the cause"
     )
+    if claim.failure_cause:
+        why = f"The attempt was rolled back, and noderotation will try again later. {claim.failure_cause}"
     if claim.pre_pull is not None:
         why = _explain_failed_pull(claim.pre_pull.detail)
     announce = events.failed_event(rotation.view, claim, count, why)

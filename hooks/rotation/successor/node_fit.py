@@ -103,6 +103,7 @@ def first_fit_failure(
         ),
         _check_volumes(moving_pods, host.volume_limits, host_pods),
         _check_host_ports(moving_pods, host_pods),
+        _check_claimed_devices(moving_pods, host_pods),
         _check_anti_affinity(moving_pods, host.node, host_pods),
         _check_affinity_and_spread(moving_pods, host_pods),
         _check_resources(moving_pods, host.node, host_pods, shortfall or {}, devices or {}),
@@ -201,6 +202,18 @@ def _check_host_ports(moving_pods: Sequence[Pod], host_pods: Sequence[Pod]) -> I
         for other in (*host_pods, *moving_pods[:index])
         if any(_ports_conflict(port, taken) for taken in other.host_ports)
     )
+
+
+def _check_claimed_devices(
+    moving_pods: Sequence[Pod], host_pods: Sequence[Pod]
+) -> Iterator[FitFailure]:
+    """Yield a failure for each Pod with ResourceClaims, if a Pod on the new node may have its devices."""
+    # The devices are not counted, so only a node on which no workload claims any is known to have enough.
+    rivals = [pod for pod in host_pods if pod.claims_devices and not pod.is_daemon]
+    for pod in moving_pods:
+        if pod.claims_devices and rivals:
+            why = f"has resourceClaims, and Pod {rivals[0].key} may be using the Node's devices"
+            yield FitFailure(pod, AvoidReason.OCCUPIED, why)
 
 
 def _ports_conflict(one: HostPort, other: HostPort) -> bool:

@@ -133,7 +133,7 @@ class Live:
     def placeholder_rejection(self, _pool_uid: str, _since: datetime) -> str:
         return ""
 
-    def pod_events(self, _uid: str) -> tuple[str, ...]:
+    def pod_events(self, _uid: str) -> tuple[()]:
         return ()
 
     def daemon_sets(self) -> tuple[Pod, ...]:

@@ -162,6 +162,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "other-failures",
             "frozen-attempt",
             "waited-attempt",
+            "failure-cause",
             "failovers",
             "longest-grace",
             "larger-node",
