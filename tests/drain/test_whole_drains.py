@@ -260,3 +260,16 @@ def test_the_event_of_an_undone_restart_names_the_owner_of_the_deployment() -> N
     note = list(drain.live.events.values())[-1]["note"]
     assert "Grafana main, which owns the Deployment" in note
     assert "GitOps" not in note
+
+
+def test_a_deployment_that_cannot_be_read_does_not_end_a_delay() -> None:
+    def fails(called: str, _name: str) -> None:
+        if called == "get deployments":
+            raise ClusterError("no answer")
+
+    drain = Drain(deployment(), evicted())
+    assert not drain.allows()
+    drain.live.fault = fails
+    assert not drain.allows()
+    drain.now += SETTINGS.rollout_timeout
+    assert drain.allows()

@@ -14,7 +14,7 @@ from tests.support.mishaps import Run
 from tests.support.pulls import begin, is_deleted, notes, until, waiting
 from tests.support.surroundings import later
 from tests.support.workloads import replica, with_replicas
-from tests.support.world import World, nodeclaim, placeholder, workload
+from tests.support.world import NOW, World, nodeclaim, placeholder, workload
 
 PLACEHOLDER = f"{names.NAMESPACE}/{names.PLACEHOLDER_PREFIX}old"
 NO_ADDRESS = "Failed to create pod sandbox: failed to assign an IP address to container"
@@ -114,6 +114,14 @@ def test_the_cause_of_a_failed_launch_outlives_the_new_nodeclaim(status: str) ->
     assert "deletionTimestamp" in run.cluster.objects[CLAIM].pop("new")["metadata"]
     sync(run, 1800)
     until(run, lambda _: stored_cause(run) is None)
+
+
+def test_the_cause_is_quoted_even_if_the_process_died_before_the_event() -> None:
+    world = scene.anchored()
+    scene.mark(world.claims[0], state="failed", failed_at=NOW, retry_count="1", failure_cause=QUOTA)
+    run = begin(world)
+    sync(run)
+    assert [QUOTA in note for note in notes(run.cluster, "RotationFailed")] == [True]
 
 
 def test_a_launch_that_has_not_been_tried_is_no_cause() -> None:
