@@ -130,3 +130,24 @@ def test_recreate_deletes_a_primary_only_if_the_user_vouches_for_its_operator(
 
     assert deletes(stage) == expected
     assert bool(stage.told("DisruptionNotAllowed")) is not bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("lifetime", "safety"),
+    [("720h", {"workloadChecks": "Warn"}), ("40m", {"onLastChance": "Rotate"})],
+    ids=["Warn", "Rotate"],
+)
+def test_a_primary_whose_only_replica_is_missing_is_not_forced(
+    stage: Pools, lifetime: str, safety: dict[str, str]
+) -> None:
+    world = database(stage, Shape(grace="2m", lifetime=lifetime))
+    before = uid_of(stage.api.get("Pod", PRIMARY, NAMESPACE))
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "spec": {"hard": {"pods": "1"}}}
+    stage.api.apply_objects(quota | {"metadata": {"name": "one", "namespace": NAMESPACE}})
+    stage.api.delete("Pod", "pa-db-1", NAMESPACE)
+    stage.pause(60)
+    world.live_for("720h")
+    stage.api.apply_objects(policy("pa", safety=safety))
+    stage.pause(30 * 60)
+    assert stage.api.find_one("Pod", "pa-db-1", NAMESPACE) is None
+    assert uid_of(stage.api.get("Pod", PRIMARY, NAMESPACE)) == before

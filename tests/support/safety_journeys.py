@@ -89,6 +89,8 @@ def two_lanes() -> World:
     """Return a world in which the second node can start beside the first, which runs two workloads."""
     world = _with_second_node(_verified(scene.running(), parallelism=2))
     world.pods.append(replica("mail", "old"))
+    # The second node has proven the successor's image, so the first rotation is no canary.
+    give_old_image(world.claims[0])
     return world
 
 

@@ -91,7 +91,20 @@ def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
     except ListTooLongError:
         # Without a special role the PDB counts as blocking, so the node is skipped and reported.
         return False
-    return bool(others) and not any(pdb_selects_pod(budget, other) for other in others)
+    if others:
+        return not any(pdb_selects_pod(budget, other) for other in others)
+    return _lacks_its_other_instances(reader, budget, pod)
+
+
+def _lacks_its_other_instances(reader: Reader, budget: Budget, pod: Pod) -> bool:
+    """Return whether the Pod's StatefulSet wants further Pods, which the PDB need not select."""
+    if not pod.has_builtin_controller:
+        return False
+    controller = reader.controller(pod.namespace, pod.controller_kind, pod.controller_name)
+    if controller is None or controller.wanted <= 1:
+        return False
+    common = dict((controller.selector or Selector()).match_labels)
+    return not pdb_selects_pod(budget, replace(pod, labels=common))
 
 
 def other_instances(reader: Reader, pod: Pod) -> list[Pod]:

@@ -107,7 +107,11 @@ def evidence_for_a_halt(
             by_image.setdefault(rotation.new.image if rotation.new else "", []).append(failure)
     for same_image in by_image.values():
         rotations = {failure.rotation.claim for failure in same_image}
-        if len(same_image) > 1 and len(rotations) >= safety.failure_threshold:
+        # If nothing has changed, the two workloads on one node may just both be broken.
+        is_rolled_out = any(failure.rotation.changes_revision for failure in same_image)
+        nodes = {failure.pod.node_name for failure in same_image}
+        witnesses = len(same_image) if is_rolled_out else len(nodes)
+        if witnesses > 1 and len(rotations) >= safety.failure_threshold:
             return same_image
     return []
 

@@ -15,7 +15,7 @@ from typing import Final
 from hooks.rotation.health.controllers import read_pods, ready_pods_to_move, workload_of
 from hooks.rotation.health.evidence import lacks_an_object, may_lack_its_registry
 from hooks.rotation.health.recovery import is_newer, is_restarting, time_to_recover
-from hooks.rotation.health.revisions import revision_of
+from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
 from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
@@ -30,6 +30,8 @@ _OLDEST: Final = 2
 _LATEST: Final = 3
 _MAX_FAILURES_PER_NODE: Final = 3
 _MAX_SIBLINGS: Final = 3
+_READY_PER_UNREADY: Final = 3
+_LOSS_COUNTS_FOR: Final = timedelta(hours=1)
 _FIRST_REPORT: Final = timedelta(seconds=10)
 
 
@@ -64,8 +66,13 @@ def first_and_last(rotations: Sequence[Move]) -> list[Move]:
 
 def steady_pods(move: Move, pods: Sequence[Pod]) -> list[Pod]:
     """Return the Pods whose workloads were healthy before the rotation, and still have the same version."""
-    # Some workloads always have Pods that are not Ready, such as standby replicas or Jobs that start.
-    steady = {each.identity for each in move.workloads if not (each.unready or each.finite)}
+    # Some workloads always have Pods that are not Ready, such as standby replicas or Jobs that start. One
+    # hung Pod among many does not make a workload one of those.
+    steady = {
+        each.identity
+        for each in move.workloads
+        if not each.finite and each.unready * _READY_PER_UNREADY <= each.ready
+    }
     return [
         pod
         for pod in pods
@@ -87,7 +94,9 @@ def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> 
     failures = []
     for node, rotation in by_node.items():
         found = _failures_on(reader, node, rotation, versions, safety, now)
-        failures += _one_for_each_workload(found)
+        failures += _one_for_each_workload(found) or _loss_on(
+            reader, node, rotation, versions, safety, now
+        )
     return failures
 
 
@@ -140,14 +149,45 @@ def _failures_on(
         yield Failure(pod, workload, rotation, lasting_from, blames_node)
 
 
+def _loss_on(
+    reader: Reader,
+    node: str,
+    rotation: Move,
+    versions: Container[str],
+    safety: Safety,
+    now: datetime,
+) -> list[Failure]:
+    """Return one failure if the kubelet has recently evicted a moved Pod, or has died with one on it.
+
+    Such a Pod is replaced instead of restarted. Any node can be lost, so all its Pods count as one.
+    """
+    for pod in sorted(reader.pods_on(node), key=lambda pod: pod.key):
+        is_abandoned = isinstance(pod.ends_by, datetime) and pod.ends_by + _FIRST_REPORT < now
+        if not (pod.phase == "Failed" or is_abandoned) or not pod.unready:
+            continue
+        workload = workload_of(pod)
+        if workload is None or version_hash(pod) not in versions:
+            continue
+        since = _failing_since(pod, now)
+        # A Pod that fails while it shuts down has only been deleted.
+        if now - since < _LOSS_COUNTS_FOR and _has_failed_before_deletion(pod, since):
+            lasting_from = add_clamped(since, time_to_recover(rotation, safety, workload))
+            return [Failure(pod, workload, rotation, lasting_from, rotation.changes_revision)]
+    return []
+
+
+def _has_failed_before_deletion(pod: Pod, failed: datetime) -> bool:
+    return not isinstance(pod.ends_by, datetime) or failed < pod.ends_by - pod.grace
+
+
 def is_failing(pod: Pod, now: datetime) -> bool:
     """Return whether the Pod is not Ready, or is Ready only between two crashes."""
     return not pod.deleting and (not pod.ready or is_restarting(pod, now))
 
 
 def _ready_for(pod: Pod) -> timedelta:
-    """Return how long after its start a running Pod turned unready, or zero if it has never been Ready."""
-    if pod.phase != "Running" or pod.ready:
+    """Return how long after its start a Pod turned unready, or zero if it has never been Ready."""
+    if pod.phase == "Pending" or not pod.unready:
         return ZERO
     if not isinstance(pod.started, datetime) or not isinstance(pod.ready_since, datetime):
         return ZERO
@@ -183,25 +223,34 @@ def _fails_on_old_node_too(
     reader: Reader, pod: Pod, workload: Workload, rotation: Move, now: datetime
 ) -> bool:
     """Return whether another Pod of the workload fails on a node that lacks what is being rolled out."""
-    if rotation.new is None or rotation.new == rotation.old:
+    if not rotation.changes_revision:
         return False
     siblings: Sequence[Pod] = ()
     with suppress(ListTooLongError):
         siblings = read_pods(reader, workload)
-    # A Pod that is only starting on an old node explains nothing.
-    failing = (
-        other
-        for other in siblings
-        if is_restarting(other, now)
-        or other.has_start_error
-        or (not other.ready and not is_newer(other, rotation.started))
-    )
-    for node in sorted({other.node_name for other in failing} - {"", pod.node_name})[
-        :_MAX_SIBLINGS
-    ]:
-        revision = revision_of(reader, reader.node(node))
-        if revision is not None and (
-            revision == rotation.old or revision.image != rotation.new.image
-        ):
-            return True
-    return False
+    alike = [other for other in siblings if _fails_like(other, pod, rotation, now)]
+    # The Pods that no watched rotation has moved are the most likely to be on old nodes.
+    alike.sort(key=lambda other: (str(other.created), other.key))
+    nodes = [name for name in dict.fromkeys(p.node_name for p in alike) if name != pod.node_name]
+    return any(_is_old_node(reader, name, rotation) for name in nodes[:_MAX_SIBLINGS])
+
+
+def _fails_like(other: Pod, pod: Pod, rotation: Move, now: datetime) -> bool:
+    if not other.node_name:
+        return False
+    if is_restarting(other, now) or other.has_start_error:
+        return True
+    # A Pod that hangs on an old node explains no crash, and one that is only starting explains nothing.
+    is_only_unready = not (is_restarting(pod, now) or pod.has_start_error)
+    return is_only_unready and not other.ready and not is_newer(other, rotation.started)
+
+
+def _is_old_node(reader: Reader, name: str, rotation: Move) -> bool:
+    claim = claim_of_node(reader, reader.node(name))
+    if claim is None or rotation.new is None:
+        return False
+    if rotation.new == rotation.old:
+        return claim.drifted
+    # Another image alone shows nothing, because a release has one image for each architecture.
+    is_outdated = claim.drifted and claim.revision.image != rotation.new.image
+    return is_outdated or claim.revision == rotation.old

@@ -67,9 +67,14 @@ def proven_at(
     return earliest
 
 
+def claim_of_node(reader: Reader, node: Node | None) -> Claim | None:
+    """Return the NodeClaim that owns the Node, or None if either does not exist."""
+    return reader.claim(node.owner_claim) if node is not None and node.owner_claim else None
+
+
 def revision_of(reader: Reader, node: Node | None) -> Revision | None:
     """Return the revision of the Node's NodeClaim, or None if the Node or its NodeClaim does not exist."""
-    owner = reader.claim(node.owner_claim) if node is not None and node.owner_claim else None
+    owner = claim_of_node(reader, node)
     return None if owner is None else owner.revision
 
 

@@ -141,6 +141,8 @@ class Failures:
     """What Kubernetes reports about one of the workloads, or empty."""
     trial: str = ""
     """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
+    time_to_fail: int = 0
+    """The seconds for which the Pods worked before they failed, if they did."""
     trial_is_harmless: bool = False
     """Whether the trial's node runs no Ready workload Pod, so that the trial needs no maintenance window."""
     faulty: tuple[str, ...] = ()

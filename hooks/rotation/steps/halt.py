@@ -18,7 +18,12 @@ from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
 from hooks.rotation.health.moved_pods import is_failing
-from hooks.rotation.health.recovery import may_be_crash_looping, missing_pods, moved_pods
+from hooks.rotation.health.recovery import (
+    changed_after,
+    may_be_crash_looping,
+    missing_pods,
+    moved_pods,
+)
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
@@ -34,6 +39,7 @@ from hooks.rotation.steps.faulty_nodes import nodes_to_close
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
+_MAX_SECONDS_TO_OUTLAST: Final = 2 * 3600
 _MAX_YEARS_AHEAD: Final = 100
 
 
@@ -156,7 +162,9 @@ def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> Evi
         if is_still_broken(view.reader, workload, move.started):
             return None
         # A crash-looping Pod is Ready between two crashes.
-        if may_be_crash_looping(view.reader, move, workload, soak, view.now):
+        if may_be_crash_looping(
+            view.reader, move, workload, soak, view.now
+        ) or _may_not_have_failed_yet(view, failures, workload):
             return None
     # What has failed must be seen to work: a node if a node failed, and otherwise the workloads.
     if failures.node_failed and _new_nodes_stay_ready(view, policy, failures):
@@ -168,6 +176,16 @@ def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> Evi
     if _changed_revision_is_proven(view, policy, move):
         return Evidence.NEW_REVISION_WORKS
     return None
+
+
+def _may_not_have_failed_yet(view: View, failures: Failures, workload: Workload) -> bool:
+    """Return whether a moved Pod has been Ready for less than twice the time that the fault took to show."""
+    # A Pod that a user has deleted is replaced by one that has never crashed.
+    seconds = min(2 * failures.time_to_fail, _MAX_SECONDS_TO_OUTLAST)
+    if seconds <= 0:
+        return False
+    since = view.now - timedelta(seconds=seconds)
+    return any(changed_after(p, since) for p in moved_pods(view.reader, failures.move, workload))
 
 
 def _changed_revision_is_proven(view: View, policy: Policy, move: Move) -> bool:

@@ -142,7 +142,9 @@ def _add_failure(earlier: Failures, latest: Failures) -> Failures:
     # The workloads of one rotation can be judged at different times, but the rotation fails only once.
     if latest.move.claim == earlier.move.claim:
         count -= 1
-    return replace(latest, count=count, move=move, faulty=earlier.faulty)
+    return replace(
+        latest, count=count, move=move, faulty=earlier.faulty, time_to_fail=earlier.time_to_fail
+    )
 
 
 def _report_failure(view: View, failure: Failures) -> Upkeep:

@@ -211,6 +211,7 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
         instance_type="" if claim is None else claim.instance_type,
         deadline=first_deadline(view),
         cause=quote_pod(last.pod),
+        time_to_fail=int(max(each.time_to_fail for each in evidence).total_seconds()),
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
@@ -30,6 +31,8 @@ from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, claim, reader_
 
 HEALTHY = moved("other-0")
 REVISIONS = {"old": GOOD, "new": NEW, "like-new": Revision("ami-new", "earlier-template")}
+REVISIONS |= {"other-architecture": Revision("ami-new-arm"), "older": Revision("ami-older")}
+DRIFTED = {"old", "older", "like-new"}
 
 
 def verdict(*pods: Pod, pool: Pool | None = None) -> str:
@@ -38,7 +41,10 @@ def verdict(*pods: Pod, pool: Pool | None = None) -> str:
         *pods,
         wanted={"db": 3},
         nodes=[Node(name, owner_claim=name) for name in REVISIONS],
-        claims=[claim(name, revision=revision) for name, revision in REVISIONS.items()],
+        claims=[
+            claim(name, revision=revision, drifted=name in DRIFTED)
+            for name, revision in REVISIONS.items()
+        ],
     )
     failures = find_failures(reader, pool or watching(), Safety(), NOW)
     if not failures:
@@ -78,6 +84,12 @@ def verdict(*pods: Pod, pool: Pool | None = None) -> str:
         (stuck("db-0", "ErrImagePull: unexpected status: 503 Service Unavailable"), "unexplained"),
         (stuck("db-0", 'ImagePullBackOff: Back-off pulling image "db:1"'), "unexplained"),
         (stuck("db-0", "ContainerCreating"), "unexplained"),
+        (moved("db-0", ready=False, phase="Failed"), "counts"),
+        (moved("db-0", ready=False, phase="Failed", ready_since=NOW - MINUTE), "too early"),
+        (moved("db-0", ready=False, phase="Failed", ready_since=NOW - 61 * MINUTE), "healthy"),
+        (moved("db-0", ready=False, phase="Failed", version="2"), "healthy"),
+        (moved("db-0", ready=False, deleting=True, ends_by=NOW - 30 * MINUTE), "counts"),
+        (moved("db-0", ready=False, deleting=True, ends_by=STARTED), "healthy"),
         (stuck("db-0", version="2"), "healthy"),
         (stuck("unmoved-0"), "healthy"),
         (stuck("db-0", controller_kind=""), "healthy"),
@@ -104,8 +116,10 @@ def test_a_slow_starter_gets_twice_its_last_start() -> None:
     [
         (crashed("db-1", "old"), "healthy"),
         (stuck("db-1", node="old"), "healthy"),
-        (moved("db-1", "old", ready=False, created=LAST_WEEK), "healthy"),
-        (moved("db-1", "old", ready=False, created=NOW), "counts"),
+        (crashed("db-1", "older"), "healthy"),
+        (crashed("db-1", "other-architecture"), "counts"),
+        (stuck("db-1", node=""), "counts"),
+        (moved("db-1", "old", ready=False, created=LAST_WEEK), "counts"),
         (moved("db-1", "old"), "counts"),
         (crashed("db-1", "like-new"), "counts"),
         (crashed("db-1", "unknown"), "counts"),
@@ -117,6 +131,23 @@ def test_a_workload_that_fails_on_an_old_node_too_does_not_count(
     assert verdict(crashed("db-0"), sibling) == expected
 
 
+@pytest.mark.parametrize(("created", "expected"), [(LAST_WEEK, "healthy"), (NOW, "counts")])
+def test_an_unready_pod_is_explained_by_an_old_one_however_many_new_ones_are_unready(
+    created: datetime, expected: str
+) -> None:
+    others = [crashed(f"db-{n}", f"a-new-node-{n}") for n in range(1, 5)]
+    old = moved("db-9", "old", ready=False, created=created)
+    assert verdict(moved("db-0", ready=False), *others, old) == expected
+
+
+@pytest.mark.parametrize(
+    ("node", "expected"), [("old", "healthy"), ("other-architecture", "counts")]
+)
+def test_only_drift_shows_an_old_node_if_the_hashes_are_unchanged(node: str, expected: str) -> None:
+    pool = watching(rotation(old=NEW, outdated=True))
+    assert verdict(crashed("db-0"), crashed("db-1", node), pool=pool) == expected
+
+
 def test_a_node_reports_each_workload_once_and_only_a_few() -> None:
     pods = [stuck(f"{app}-{number}") for app in "abcde" for number in range(2)]
     pool = watching(rotation(versions=version_hashes(pods)))
@@ -124,11 +155,13 @@ def test_a_node_reports_each_workload_once_and_only_a_few() -> None:
     assert [failure.pod.name for failure in failures] == ["a-0", "b-0", "c-0"]
 
 
-@pytest.mark.parametrize(("unready", "expected"), [(0, "unexplained"), (1, "healthy")])
+@pytest.mark.parametrize(
+    ("unready", "expected"), [(0, "unexplained"), (3, "unexplained"), (4, "healthy")]
+)
 def test_a_drain_in_progress_is_examined_for_the_workloads_that_were_healthy(
     unready: int, expected: str
 ) -> None:
-    move = rotation(hosts=(), workloads=(Workload("shop", "StatefulSet", "db", 2, unready),))
+    move = rotation(hosts=(), workloads=(Workload("shop", "StatefulSet", "db", 9, unready),))
     pool = Pool("api", lanes=(Lane(anchor=move.claim, delete_decided=True, moving=move),))
     assert verdict(stuck("db-0", NO_REGISTRY), pool=pool) == expected
 
