@@ -170,6 +170,8 @@ def test_a_faulty_node_without_a_ready_pod_is_replaced_as_soon_as_the_image_is_c
     run = corrected_at_nine()
     assert max(end for _, (_, end) in outages(run)) < MONDAY + THURSDAY + 10 * HOUR
     assert_no_problems(none_of(run, BY_HAND))
+    # The Pods that are starting on the corrected node do not make it look faulty.
+    assert {message.split()[1] for message in run.messages("NodeClosed")} <= set(run.bad_nodes)
 
 
 def test_a_job_that_has_never_started_delays_no_rotation() -> None:

@@ -256,7 +256,10 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
 
 def _is_harmless_trial(run: Timeline, drain: Drain, started: datetime) -> bool:
     """Return whether the rotation replaced a bad node of a halted NodePool on which no Pod was Ready."""
-    pods = (pod for pod in run.before("Pod", started) if node_of(pod) == drain.node)
+    # The crash that lets the rotation start can have the same time as the start.
+    pods = (
+        p for p in run.before("Pod", started + timedelta.resolution) if node_of(p) == drain.node
+    )
     is_idle = not any(is_work(pod) and is_serving(pod) for pod in pods)
     return is_idle and drain.node in run.bad_nodes and run.is_halted(started, drain.pool)
 

@@ -91,9 +91,8 @@ def is_role_pdb(reader: Reader, budget: Budget, pod: Pod) -> bool:
     except ListTooLongError:
         # Without a special role the PDB counts as blocking, so the node is skipped and reported.
         return False
-    if others:
-        return not any(pdb_selects_pod(budget, other) for other in others)
-    return _lacks_its_other_instances(reader, budget, pod)
+    selects_another = any(pdb_selects_pod(budget, other) for other in others)
+    return not selects_another and (bool(others) or _lacks_its_other_instances(reader, budget, pod))
 
 
 def _lacks_its_other_instances(reader: Reader, budget: Budget, pod: Pod) -> bool:

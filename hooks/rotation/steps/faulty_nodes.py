@@ -10,12 +10,13 @@ from contextlib import suppress
 from typing import Final
 
 from hooks.rotation.checks.closing import can_spare_node
-from hooks.rotation.context import View
+from hooks.rotation.context import Governed, View
 from hooks.rotation.health.evidence import new_claims
 from hooks.rotation.health.moved_pods import is_failing
-from hooks.rotation.health.recovery import moved_pods
+from hooks.rotation.health.recovery import is_newer, moved_pods, time_to_recover
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Failures
 from hooks.rotation.model.writes import CloseNode
@@ -28,22 +29,20 @@ _MAX_WORKLOADS: Final = 5
 _MAX_NODES: Final = 5
 
 
-def nodes_to_close(view: View, failures: Failures) -> tuple[str, ...]:
+def nodes_to_close(view: View, policy: Policy, failures: Failures) -> tuple[str, ...]:
     """Return the names of the new Nodes that have failed, as far as the NodePool can do without them."""
     move = failures.move
     failed = [*failures.faulty, move.successor] if failures.node_failed else [*failures.faulty]
     for workload in move.workloads[:_MAX_WORKLOADS]:
-        pods = moved_pods(view.reader, move, workload)
-        failed += sorted(pod.node_name for pod in pods if is_failing(pod, view.now))
-    new = {c.node_name: c for c in new_claims(view.obs.claims, move) if not c.deleting}
+        # A Pod that a trial has moved needs its time to start on the corrected node.
+        patience = time_to_recover(move, policy.safety, workload)
+        pods = (p for p in moved_pods(view.reader, move, workload) if is_failing(p, view.now))
+        failed += sorted(p.node_name for p in pods if not is_newer(p, view.now - patience))
+    new = {claim.node_name: claim for claim in new_claims(view.obs.claims, move)}
     claims = [new[name] for name in dict.fromkeys(failed) if name and name in new][:_MAX_NODES]
-    governed = view.governed
-    return tuple(
-        claim.node_name
-        for claim in claims
-        if governed is not None
-        and can_spare_node(governed.candidate(view.reader, claim, Mode.SURGE))
-    )
+    governed = Governed(view.obs, policy)
+    candidates = (governed.candidate(view.reader, claim, Mode.SURGE) for claim in claims)
+    return tuple(each.claim.node_name for each in candidates if can_spare_node(each))
 
 
 def close_faulty_nodes(view: View) -> Upkeep:

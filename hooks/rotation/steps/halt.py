@@ -62,7 +62,7 @@ def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
             failures,
             trial=trial,
             trial_is_harmless=runs_no_ready_workload(view, view.claim_named(trial)),
-            faulty=nodes_to_close(view, failures),
+            faulty=nodes_to_close(view, policy, failures),
         )
     except ReadError:
         # If the health cannot be read, the NodePool stays halted and keeps its trial.
