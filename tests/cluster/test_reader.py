@@ -65,9 +65,8 @@ def test_budgets_are_read(server: StandIn, reader: Reader) -> None:
     assert reader.budgets("x") == ()
     server.put(BUDGETS, {**thing("web", namespace="x"), "status": {"disruptionsAllowed": 2}})
     server.put(BUDGETS, thing("db", namespace="y"))
-    assert reader.budgets("x") == (
-        Budget(name="web", namespace="x", allowed=2, created=datetime(2026, 11, 1, tzinfo=UTC)),
-    )
+    created = datetime(2026, 11, 1, tzinfo=UTC)
+    assert reader.budgets("x") == (Budget("web", "x", allowed=2, created=created, written=created),)
 
 
 def test_a_right_that_is_missing_is_no_answer(server: StandIn, reader: Reader) -> None:
@@ -164,7 +163,7 @@ def test_a_controller_is_read_by_its_kind_and_name(
     spec = {"selector": {"matchLabels": {"app": "web"}}, "replicas": 3, "parallelism": 2}
     server.put(collection, {**thing("web", namespace="x"), "spec": spec})
     assert reader.controller("x", kind, "web") == Controller(
-        selector=WEB, wanted=wanted, ready=0, unready=0
+        selector=WEB, wanted=wanted, first_ordinal=0 if kind == "StatefulSet" else None
     )
     assert reader.controller("y", kind, "web") is None
 

@@ -30,6 +30,7 @@ def test_the_selector_and_the_replica_counts_are_read(kind: str) -> None:
         wanted=5,
         ready=3,
         unready=1,
+        first_ordinal=0 if kind == "StatefulSet" else None,
     )
 
 

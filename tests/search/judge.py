@@ -294,6 +294,8 @@ def left(state: State) -> list[str]:
         found += [key for key in pool.notes if key.endswith(ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]
     for host in state.nodes:
+        if pool is not None and not going and safety_judge.must_stay_closed(state, pool, host):
+            continue
         found += [f"Node {host.name}: {mark}" for mark in MARKS if host.note(mark) is not None]
         found += [f"Node {host.name}: label"] if host.labelled else []
     for claim in state.claims:

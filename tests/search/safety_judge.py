@@ -33,6 +33,18 @@ def is_halted(pool: Thing) -> bool:
     return pool.note(names.VERIFICATION_FAILED) is not None
 
 
+def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
+    """Return whether the Node is only closed, and a halt or a Job that still runs is the reason for that."""
+    is_only_closed = host.note(names.CLOSED_AT) is not None and host.note(names.SURGE_FOR) is None
+    if state.policy is None or not is_only_closed or host.note(names.CORDONED) is not None:
+        return False
+    if is_halted(pool):
+        has_failing_pod = any(node_of(pod) == host.name for pod in unready(state))
+        is_faulty = has_failing_pod or not ready(host)
+        return is_faulty and host.note(names.DO_NOT_DISRUPT_OWNED) is None
+    return pool.note(names.FREEZE) is None and any(node_of(pod) == host.name for pod in state.jobs)
+
+
 def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     """Judge the delete of a rotated NodeClaim, and return the state that remembers the evicted Pods."""
     is_trial = claim.name == FAILED_SUCCESSOR

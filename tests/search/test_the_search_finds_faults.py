@@ -24,9 +24,8 @@ from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, halt, placeholder, waiting
+from hooks.rotation.steps import finish, halt, placeholder, setbacks, waiting
 from hooks.rotation.steps.verify import context as verify
-from hooks.rotation.steps.verify import judge
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -160,7 +159,10 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
         "a lane awaits recovery",
         ((verify, "recovery_deadline", lambda *_: FAR_FUTURE),),
     ),
-    "halt: began without evidence": ("a workload is broken", ((judge, "_any_unrelated", _yes),)),
+    "halt: began without evidence": (
+        "a workload is broken",
+        ((setbacks, "counts_as_failure", _yes),),
+    ),
     "halt: ended while a workload was down": (
         "the trial of a halt",
         ((halt, "_evidence_of_recovery", lambda *_: "the template has changed"),),

@@ -39,8 +39,10 @@ def test_tuned_karpenter_waits_for_the_end_of_an_exclusion() -> None:
 def test_the_administrator_needs_the_same_time_for_a_bad_image_in_every_run(setup: Setup) -> None:
     image = app(incidents.bad_image, 3 * DAY, repair=6 * HOUR)
     run = play(replace(BRIEF, arrivals=[*singles(1), image]), setup)
-    assert abs(longest_outage(run) - (PATIENCE + 6 * HOUR + PATIENCE)) < 3 * MINUTE
-    assert counts(run, BY_HAND) == (1,)
+    # After the repair, noderotation replaces the faulty node before the administrator has to.
+    by_hand = setup is not Setup.NODEROTATION
+    assert abs(longest_outage(run) - (PATIENCE + 6 * HOUR + PATIENCE * by_hand)) < 3 * MINUTE
+    assert counts(run, BY_HAND) == (int(by_hand),)
 
 
 def test_the_administrator_deletes_no_node_that_the_next_window_replaces() -> None:
