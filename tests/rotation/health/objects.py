@@ -83,6 +83,9 @@ class _Reader:
             raise self.error
         return self.controllers.get(name)
 
+    def daemon_sets(self) -> tuple[Pod, ...]:
+        return ()
+
     def is_rolled(self, _namespace: str, _deployment: str) -> bool:
         return False
 
