@@ -20,6 +20,7 @@ from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_fai
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.checks.resized_pods import with_template_sizes
+from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -261,7 +262,7 @@ def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Cla
     The function first follows the Node's owner reference. ``successor`` is a NodeClaim name to try next.
     That NodeClaim is returned only if its Node is ``host``.
     """
-    owner = reader.claim(host.owner_claim) if host.owner_claim else None
+    owner = claim_of_node(reader, host)
     if owner is not None or successor is None:
         return owner
     named = reader.claim(successor)

@@ -20,7 +20,7 @@ from hooks.rotation.checks.failing_pods import (
 )
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health, workload_of
-from hooks.rotation.health.evidence import new_claims
+from hooks.rotation.health.evidence import new_claims, successor_claim
 from hooks.rotation.health.moved_pods import Failure, first_and_last, steady_pods
 from hooks.rotation.health.recovery import is_newer, quote_pod
 from hooks.rotation.health.versions import joined_versions, version_hashes
@@ -105,8 +105,9 @@ def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Bro
             by_claim[move.claim] = _to_watch(view, move, by_claim.get(move.claim))
     # A release without the watch has recorded only the broken workloads, which must not be forgotten.
     unwatched = [each for each in suspected if each.claim not in by_claim]
-    for setback in review.setbacks[:1]:
-        revision = setback.move.new or setback.move.old
+    if review.setbacks:
+        failed = review.setbacks[0].move
+        revision = failed.new or failed.old
         for each in unwatched[-_MAX_FAILING:]:
             move = Move(each.claim, each.started, (each.workload,), old=revision, new=revision)
             by_claim[each.claim] = _to_watch(view, move, by_claim.get(each.claim))
@@ -190,7 +191,7 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
     first = min((each.rotation for each in evidence), key=lambda rotation: rotation.started)
     last = max(evidence, key=lambda each: each.rotation.started)
     workloads = {each.workload.identity: each.workload for each in evidence}
-    # Only workloads whose Pods were all Ready are watched.
+    # The watch stores no counts, so a workload has recovered when all its replicas are Ready.
     wanted = (
         each._replace(ready=read_health(view.reader, each).size) for each in workloads.values()
     )
@@ -203,7 +204,7 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
         # The old node of a later rotation may already have had the bad image.
         old=first.old,
     )
-    claim = next((c for c in view.obs.claims if c.node_name == move.successor), None)
+    claim = successor_claim(view.obs.claims, move)
     return Failures(
         count=len({each.rotation.claim for each in evidence}),
         at=view.now.replace(microsecond=0),
