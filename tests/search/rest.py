@@ -16,7 +16,7 @@ from tests.search.around import delete_pool, helpful
 from tests.search.hands import CLOCK, LAST, reads
 from tests.search.judge import FROZEN, left
 from tests.search.promises import expect
-from tests.search.safety_judge import is_halted, synced
+from tests.search.safety_judge import is_halted, must_stay_closed, synced
 from tests.search.state import ANSWERED, NO_RESULTS, WRITING, State, after, shown
 from tests.search.things import noted
 
@@ -102,8 +102,12 @@ class Rest:
 def _at_rest(state: State) -> None:
     found = left(state)
     expect(holds=not found, promise=f"L1: left at rest: {', '.join(found)}")
-    # A halted NodePool keeps reading its workloads, because their recovery causes no sync.
-    if state.pool is not None and not state.pool.deleting and not is_halted(state.pool):
+    pool = state.pool
+    if pool is None or pool.deleting:
+        return
+    # Changes to Pods cause no sync. So a halted NodePool keeps reading its workloads, and a Node that is
+    # closed for a running Job is read until that Job has ended.
+    if not is_halted(pool) and not any(must_stay_closed(state, pool, n) for n in state.nodes):
         reader = reads(state)
         decide_lane(passes.observation(state, shown(state)), reader, SharedLists())
         expect(holds=not reader.api.looked_at, promise="L2: a steady state asks")

@@ -115,7 +115,7 @@ MUTANTS = (
             Substitution(
                 "hooks/rotation/steps/wait.py",
                 "protect(rotation, node, cordon=True)",
-                "protect(rotation, claim.node_name)",
+                "protect(rotation, node)",
             ),
             Substitution(
                 "hooks/rotation/steps/placeholder.py",

@@ -161,6 +161,14 @@ VERIFYING: Final = has(names.VERIFYING)
 HALT_IS_REPORTED: Final = announced(names.ROTATION_HALTED)
 
 
+def closes(count: int) -> Callable[[Stage], bool]:
+    """Return the condition that the halt is reported, and so is the closing of that many faulty Nodes."""
+    return both(
+        HALT_IS_REPORTED,
+        lambda stage: sum(e["reason"] == names.NODE_CLOSED for e in stage.events.values()) == count,
+    )
+
+
 def is_verified(stage: Stage) -> bool:
     """Return whether the first lane awaits no workload."""
     return '"workloads"' not in stage.notes().get(names.VERIFYING, "")
@@ -275,7 +283,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
     Journey(
         "the halt ends when the workloads recover",
         one_canary,
-        (*BREAK_PODS, *on(HALT_IS_REPORTED, pods_start(wanted=True))),
+        (*BREAK_PODS, *on(closes(1), pods_start(wanted=True))),
     ): (COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
         "the first trial fails, and the second ends the halt",
@@ -296,7 +304,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
     Journey(
         "the second broken workload halts",
         two_nodes,
-        (*BREAK_PODS, *on(HALT_IS_REPORTED, pods_start(wanted=True))),
+        (*BREAK_PODS, *on(closes(2), pods_start(wanted=True))),
     ): (COMPLETED, BROKEN, COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
         "a slow workload frees its lane",
@@ -344,7 +352,7 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         (
             *BREAK_PODS,
             *on(VERIFYING, mail_lands_on_the_successor),
-            *on(both(HALT_IS_REPORTED, lacks(SECOND_LANE)), resume),
+            *on(both(closes(1), lacks(SECOND_LANE)), resume),
             *on(always, gets_ready, pods_start(wanted=True)),
         ),
         ready=False,

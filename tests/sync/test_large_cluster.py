@@ -221,6 +221,23 @@ def test_recreate_starts_nothing_if_a_workload_behind_a_queue_cannot_be_read(
         assert case.sync().reason is Reason.HEALTH_UNKNOWN
 
 
+def test_recreate_starts_nothing_if_time_runs_out_in_the_search_behind_a_queue(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    case = Case("recreate-starts")
+    case.enqueue(20, labels={"app": "batch"}, ownerReferences=BATCH)
+    read = ApiReader.unscheduled_pods
+
+    def late(reader: ApiReader, namespace: str | None, selector: Selector, most: int) -> object:
+        if namespace is not None:
+            raise OutOfTime(namespace)
+        return read(reader, namespace, selector, most)
+
+    monkeypatch.setattr(ApiReader, "unscheduled_pods", late)
+    with pytest.raises(OutOfTime):
+        case.sync()
+
+
 def test_recreate_finds_an_unscheduled_pod_by_the_selector_of_its_controller() -> None:
     case = Case("recreate-starts")
     workload = workload_of(parse_pod_leniently(case.pod))

@@ -53,6 +53,8 @@ _MUCH_LONGER: Final = 2
 """How many times as long one long Job must have run as another, before its Node gives way to the other's."""
 _DEFAULT_PATIENCE: Final = timedelta(hours=1)
 """The age at which a Job counts as a long one if ``closeBefore`` is zero."""
+_NOT_FAULTY: Final = "no halt keeps it closed"
+"""A Node does not record why it was closed, so the Event after a halt has to cover both purposes."""
 
 
 def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
@@ -67,7 +69,7 @@ def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
     if not needed or any(isinstance(write, DeleteRotatedClaim) for write in decision.writes):
         return Upkeep()
     if governed is None or jobs is None:
-        obstacle = "no valid RotationPolicy that waits for Jobs applies to the NodePool"
+        obstacle = f"{_NOT_FAULTY}, and no valid RotationPolicy that waits for Jobs applies to the NodePool"
     elif not (obstacle := pool_obstacle(governed.situation)):
         return _Review(view, governed.situation, jobs, closed, busy).upkeep()
     return _reopen(view, {node.name: obstacle for node in closed})
@@ -170,7 +172,7 @@ class _Review:
         if is_at_limits(self._view.pool, node):
             return AT_LIMITS
         if not self._turns.is_near(claim) and not self._awaits_next_window(claim, since):
-            return "its rotation cannot start within jobs.closeBefore"
+            return f"{_NOT_FAULTY}, and its rotation cannot start within jobs.closeBefore"
         check = self._checks.get(claim)
         check = self._checks.confirm(claim) if check and check.obstacle else None
         return "" if check is None else check.obstacle

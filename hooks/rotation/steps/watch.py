@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.failing_pods import (
@@ -191,10 +191,7 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
     first = min((each.rotation for each in evidence), key=lambda rotation: rotation.started)
     last = max(evidence, key=lambda each: each.rotation.started)
     workloads = {each.workload.identity: each.workload for each in evidence}
-    # The watch stores no counts, so a workload has recovered when all its replicas are Ready.
-    wanted = (
-        each._replace(ready=read_health(view.reader, each).size) for each in workloads.values()
-    )
+    wanted = (_with_ready_target(view, each, first.started) for each in workloads.values())
     move = replace(
         FinishedRotation.of(last.rotation).to_record(),
         workloads=tuple(wanted),
@@ -214,6 +211,14 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
         cause=quote_pod(last.pod),
         time_to_fail=int(max(each.time_to_fail for each in evidence).total_seconds()),
     )
+
+
+def _with_ready_target(view: View, workload: Workload, started: datetime) -> Workload:
+    """Return the workload with the number of Ready Pods at which it has recovered."""
+    # The watch stores no counts. An unready Pod that no watched rotation has moved must not prolong the halt.
+    health = read_health(view.reader, workload)
+    hung = sum(not pod.ready and not is_newer(pod, started) for pod in health.pods)
+    return workload._replace(ready=max(health.size - hung, 1))
 
 
 def _failure_event(view: View, failure: Failure) -> EmitEvent:

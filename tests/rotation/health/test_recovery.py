@@ -19,6 +19,7 @@ from hooks.rotation.health.recovery import (
 )
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Move, Revision, Workload
+from tests.rotation.health.moved import crashed
 from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
 STARTED = NOW - 20 * MINUTE
@@ -206,4 +207,12 @@ def test_a_pod_that_has_crashed_must_stay_ready_for_a_while(
     )
     others = (pod(f"db-{n}") for n in range(1, replicas))
     reader = reader_of(moved, *others, wanted={"db": replicas})
+    assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping
+
+
+@pytest.mark.parametrize(("ready_for", "looping"), [(15, True), (17, False)])
+def test_a_pod_that_crashed_after_eight_minutes_must_run_twice_as_long(
+    ready_for: int, looping: bool
+) -> None:
+    reader = reader_of(crashed("db-0", ago=ready_for, created=STARTED), wanted={"db": 1})
     assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping

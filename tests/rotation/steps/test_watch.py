@@ -15,10 +15,10 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, Move, Watch, Workload
-from hooks.rotation.steps.verify.review import Review
+from hooks.rotation.steps.verify.review import Review, Setback
 from hooks.rotation.steps.watch import WatchReview, review_watch
 from tests.rotation.health.moved import GOOD, NEW, STARTED, crashed, moved, rotation, stuck
-from tests.rotation.health.objects import MINUTE, NOW, claim, reader_of
+from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 from tests.rotation.steps.views import view_of
 
 DB = Workload("shop", "StatefulSet", "db", 2)
@@ -35,10 +35,11 @@ def reviewed(
     old: Claim | None = OLD,
     step: Step = Step.IDLE,
     broken: tuple[Broken, ...] = (),
+    setbacks: tuple[Setback, ...] = (),
 ) -> WatchReview:
     obs = view_of(reader, *NEW_NODES, *filter(None, [old])).obs
     view = View(replace(obs, pool=replace(obs.pool, watch=watch or Watch())), reader)
-    review = Review(judged=(judged,) if judged else ())
+    review = Review(judged=(judged,) if judged else (), setbacks=setbacks)
     return review_watch(view, DEFAULT_POLICY, Decision(step, Reason.NO_CANDIDATE), review, broken)
 
 
@@ -109,3 +110,21 @@ def test_an_idle_nodepool_reads_nothing_and_a_sync_without_time_keeps_the_watch(
     assert reviewed(unreadable, watch) == WatchReview(watch)
     too_slow = reader_of(crashed("db-0"), error=ReadTimeoutError())
     assert reviewed(too_slow, watch, step=Step.START) == WatchReview(watch)
+
+
+def test_a_suspect_from_a_release_without_the_watch_is_adopted_at_the_next_setback() -> None:
+    suspect = Broken(DB, "earlier", STARTED, suspect=True)
+    reader = reader_of(stuck("db-0", node="1"), wanted={"db": 1})
+    assert reviewed(reader, broken=(suspect,)).watch.rotations == ()
+    setback = Setback(rotation("2"), blames_nodes=False)
+    (watched,) = reviewed(reader, broken=(suspect,), setbacks=(setback,)).watch.rotations
+    assert (watched.claim, watched.hosts) == ("earlier", ("1",))
+
+
+def test_a_replica_that_hung_before_the_rotations_need_not_recover_for_the_halt_to_end() -> None:
+    healthy = [pod(f"db-{n}") for n in range(3, 12)]
+    failing = (stuck("db-0", node="1"), stuck("db-1", node="2"))
+    reader = reader_of(*failing, pod("db-2", ready=False), *healthy, wanted={"db": 12})
+    halt = reviewed(reader, Watch((rotation("1"), rotation("2"))), step=Step.START).halt
+    assert halt is not None
+    assert [each.ready for each in halt.move.workloads] == [11]
