@@ -598,8 +598,8 @@ spec:
                         Normally, noderotation postpones a rotation while a PodDisruptionBudget allows no
                         disruption. It skips that check for the PodDisruptionBudgets that this label
                         selector matches. Use this field if a Kubernetes operator relaxes its
-                        PodDisruptionBudget only after a cordon or an eviction attempt. By default none is
-                        selected. An empty selector ({}) selects all.
+                        PodDisruptionBudget only during a drain. noderotation then waits for no failover.
+                        By default none is selected. An empty selector ({}) selects all.
                       type: object
                       properties:
                         matchLabels:

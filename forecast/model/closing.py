@@ -24,6 +24,7 @@ from hooks.rotation.model.policy import Jobs, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.state.halt import faulty_nodes
 
 
 def job_waits(fleet: Fleet, obs: Observation, policy: Policy) -> dict[str, Reason]:
@@ -113,15 +114,20 @@ class ClosedNode:
     claim: str
     since: datetime | None
     pods: tuple[str, ...]
+    faulty: bool
+    """Whether the NodePool's halt keeps the Node closed."""
 
 
 def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
     """Yield the NodePool's closed Nodes."""
     jobs = (policy and policy.jobs) or Jobs()
     claims = {claim.node_name: claim.name for claim in obs.claims}
+    faulty = faulty_nodes(obs.pool, policy)
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
-        yield ClosedNode(node.name, claims[node.name], closed_since(node), pods)
+        yield ClosedNode(
+            node.name, claims[node.name], closed_since(node), pods, node.name in faulty
+        )
 
 
 @dataclass(frozen=True, slots=True)

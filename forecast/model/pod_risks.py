@@ -21,6 +21,7 @@ from forecast.model.obstacles import (
 )
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
+from hooks import names
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.jobs import cannot_start, is_awaited
 from hooks.rotation.health.groups import peers_of
@@ -63,7 +64,8 @@ EXPLANATIONS: Final = MappingProxyType(
             (
                 "Make sure that the Pod finishes by then, or that it can be restarted. By default, a"
                 " rotation waits for Jobs until the node's last chance. A Pod with do-not-disrupt can run"
-                " until its node has expired and terminationGracePeriod has passed."
+                " until its node has expired and terminationGracePeriod has passed. If the Pod never"
+                f" finishes, label it {names.AWAIT_LABEL}=false."
             ),
         ),
         PDB_EXHAUSTED: (

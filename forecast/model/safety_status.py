@@ -88,12 +88,12 @@ def describe_broken(broken: Broken) -> str:
 
 def describe_trial(halt: Failures) -> str:
     """Return sentences about the one rotation that a halt allows, or "" if it allows none."""
-    when = "in a maintenance window"
+    when = "The trial starts in a maintenance window."
     if halt.trial_is_harmless:
-        when = "at any hour, because it runs no Ready workload Pod"
+        when = "The node runs no Ready workload Pod, so the trial needs no window."
     return halt.trial and (
-        f"The failed NodeClaim {halt.trial} is Drifted, so noderotation rotates only this node {when},"
-        " as a trial. The halt ends if its Pods recover on the new node."
+        f"The failed NodeClaim {halt.trial} is Drifted, so noderotation rotates only this node, as a"
+        f" trial. {when} The halt ends if the node's Pods recover on the new node."
     )
 
 

@@ -112,7 +112,7 @@ HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
 )
 CLOSED_NODES: Final = _gauge(
-    "closed_nodes", "Number of Nodes that are closed to new Pods so that their Jobs can finish."
+    "closed_nodes", "Number of Nodes that are closed to new Pods, for their Jobs or by a halt."
 )
 OLDEST_NODE_AGE: Final = _gauge(
     "oldest_node_age_seconds",

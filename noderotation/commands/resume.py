@@ -75,9 +75,9 @@ def command(
 ) -> None:
     """Restart rotations in the NodePool POOL after noderotation has stopped them.
 
-    Run this command after you have fixed the cause. noderotation stops rotating a NodePool on
-    evidence that its new nodes are faulty, if Karpenter marks every new node as Drifted, or if one of
-    noderotation's annotations on the NodePool is invalid.
+    Run this command after you have fixed the cause. noderotation stops rotating a NodePool if its
+    new nodes or the Pods that moved there fail, if Karpenter marks every new node as Drifted, or if one
+    of noderotation's annotations on the NodePool is invalid.
     """
     resumption = Resumption()
     with access.connect() as cluster:

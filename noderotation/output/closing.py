@@ -63,7 +63,10 @@ def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
         span = "" if each.since is None else f" for {roughly(max(now - each.since, timedelta()))}"
         pods = join_first([f"Pod {pod}" for pod in each.pods])
         wait = f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
-        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {wait}")
+        why = (
+            "It appears to be faulty, and is reopened when the halt ends." if each.faulty else wait
+        )
+        lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {why}")
     return lines
 
 

@@ -28,6 +28,7 @@ from tests.forecast.dumps import (
     starts,
 )
 from tests.forecast.served import run_on, serving
+from tests.forecast.test_jobs import closed
 from tests.forecast.test_safety import (
     FAILURE,
     HAZARDS,
@@ -215,6 +216,13 @@ def test_a_halted_pool_rotates_only_its_trial() -> None:
     assert status(*world)["halt"]["trial"] == "new"
     for command in ("plan --for 3d", "status"):
         assert "as a trial" in " ".join(run(command, *world).stdout.split())
+
+
+def test_the_status_says_that_a_halt_has_closed_a_faulty_node() -> None:
+    marks = ours(verification_failed=to_annotation(replace(FAILURE, faulty=("a",))))
+    world = policy(NIGHT), pool(marks=marks), closed("20m"), unready(pod("web", "a"))
+    text = " ".join(run("status", *world).stdout.split())
+    assert "closed to new Pods for 20m. It appears to be faulty" in text
 
 
 @pytest.mark.parametrize("degraded", [False, True])
