@@ -11,14 +11,6 @@ from collections.abc import Mapping, Sequence
 from tests.support.known_failures import KnownFailure
 
 KNOWN_BREACHES: Mapping[int, KnownFailure] = {
-    10: KnownFailure(
-        "Pods that crash eight minutes after each start count as recovered between their crashes.",
-        "spread: a bad revision cost 3 nodes: ",
-    ),
-    63: KnownFailure(
-        "Faulty nodes stay open after a halt, so one takes a Pod of a workload that is being moved.",
-        "spread: a bad revision cost 2 nodes: ",
-    ),
     127: KnownFailure(
         "A faulty new node is interrupted before it counts as faulty, so a second rotation follows.",
         "spread: a bad revision cost 2 nodes: ",
