@@ -216,3 +216,10 @@ def test_a_pod_that_crashed_after_eight_minutes_must_run_twice_as_long(
 ) -> None:
     reader = reader_of(crashed("db-0", ago=ready_for, created=STARTED), wanted={"db": 1})
     assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping
+
+
+def test_a_job_whose_pod_has_crashed_is_not_crash_looping() -> None:
+    retried = crashed("report-0", created=STARTED, controller_kind="Job")
+    reader = reader_of(retried, wanted={"report": 1})
+    assert not may_be_crash_looping(reader, MOVE, JOB, 5 * MINUTE, NOW)
+    assert may_be_crash_looping(reader, MOVE, JOB._replace(finite=False), 5 * MINUTE, NOW)
