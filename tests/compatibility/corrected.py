@@ -28,6 +28,7 @@ CAUSES: Final[dict[str, dict[str, Any]]] = {
 }
 """It reported something without cause: what the cluster must have for the report to be true."""
 
+_HALT_ENDS: Final = "RotationHalted, RotationResumed, NodeReopened, "
 COURSES: Final = {
     "0.1.0: frozen and thawed, pass 5, 53": "over",
     "0.1.0: died between them, frozen, pass 6, 65": "over",
@@ -38,6 +39,11 @@ COURSES: Final = {
     "0.1.0: held-back-by-an-unreadable-freeze": "RotationStarted, over",
     # It deleted a node that an operator had protected since it was chosen.
     "0.1.0: begins-on-a-protected-node": "RotationStarted, RotationFailed, over",
+    # A halt left its faulty Nodes open to new Pods.
+    "0.3.0: halt, sync 27": _HALT_ENDS + "RotationStarted, RotationCompleted, over",
+    "0.4.0: halt, sync 30": _HALT_ENDS + "RotationStarted, RotationCompleted, over",
+    "0.4.0: broken workloads, sync 62": _HALT_ENDS + "NodeReopened, over",
+    "0.4.0: trial, sync 30": _HALT_ENDS + "over",
 }
 """An attempt whose time runs out under an operator's freeze is taken back, and hasn't failed."""
 

@@ -88,5 +88,7 @@ class Drain:
             meta["annotations"]["deployment.kubernetes.io/revision"] = str(revision + 1)
         elif status.get("replicas") == 2 and status.get("readyReplicas") == 1:
             status |= {"readyReplicas": 2, "availableReplicas": 2, "unavailableReplicas": 0}
+        elif self.deployment["spec"].get("replicas") == 2:
+            status |= {"replicas": 2, "updatedReplicas": 2}
         elif status.get("replicas") == 2:
             status |= {"replicas": 1, "readyReplicas": 1, "availableReplicas": 1}

@@ -302,7 +302,7 @@ def test_a_large_fleet_fits_on_one_screen() -> None:
     done = run("suggest", *large_fleet())
     assert len(done.output.splitlines()) <= 24, done.output
     said = done.stderr.replace("\n#  ", "")
-    assert said.startswith("# With these policies, 2 nodes will expire")
+    assert said.startswith("# With these policies, 3 nodes will expire")
     for part in (
         "force-delete",
         "Nodes replaced 310 -> ",

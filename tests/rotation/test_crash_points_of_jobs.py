@@ -14,7 +14,7 @@ from tests.support.happenings import announced, both, delete_policy, freeze, on,
 from tests.support.job_worlds import busy, closed_nodes, job_pod
 from tests.support.live import NODE, POD
 from tests.support.mishaps import Fault, Journey, Run
-from tests.support.safety_journeys import BREAK_PODS, HALT_IS_REPORTED, one_node, unproven
+from tests.support.safety_journeys import BREAK_PODS, closes, one_node, unproven
 from tests.support.stage import Stage
 from tests.support.world import World
 
@@ -71,8 +71,8 @@ JOURNEYS = {
     Journey(
         "the NodePool is halted",
         waiting_behind_a_rotation,
-        (*BREAK_PODS, *on(announced(REOPENED), suspend), *on(HALT_IS_REPORTED, delete_policy)),
-    ): [CLOSED, REOPENED],
+        (*BREAK_PODS, *on(announced(REOPENED), suspend), *on(closes(2), delete_policy)),
+    ): [CLOSED, REOPENED, CLOSED, REOPENED],
 }
 every_journey = pytest.mark.parametrize("journey", JOURNEYS, ids=lambda each: each.name)
 

@@ -94,6 +94,31 @@ def test_the_placeholders_container_status_is_quoted_if_its_events_cannot_be_rea
     assert (reason in note, message in note) == (True, True)
 
 
+@pytest.mark.parametrize(("ready_for", "warnings"), [(5, 0), (90, 1)])
+def test_a_slow_nodes_placeholder_gets_a_minute_to_create_its_container(
+    ready_for: int, warnings: int
+) -> None:
+    run = stuck_placeholder(waiting("ContainerCreating"))
+    sync(run)
+    host = run.cluster.objects[NODE]["node-new"]
+    ready = next(each for each in host["status"]["conditions"] if each["type"] == "Ready")
+    ready["lastTransitionTime"] = later(run.cluster.now, 170 - ready_for)
+    sync(run, 170)
+    assert len(notes(run.cluster, "SurgePending")) == warnings
+
+
+def test_an_outdated_request_causes_no_warning_about_a_placeholder_that_has_started() -> None:
+    run = stuck_placeholder(waiting("ImagePullBackOff", "Back-off pulling image"))
+    sync(run)
+    run.cluster.now = later(run.cluster.now, 170)
+    request = run.cluster.request()
+    assert request is not None
+    pod = run.cluster.objects[POD][PLACEHOLDER]
+    run.cluster.objects[POD][PLACEHOLDER] = pod | {"status": pod["status"] | {"phase": "Running"}}
+    run.call(request)
+    assert notes(run.cluster, "SurgePending") == []
+
+
 def unlaunched(status: str, reason: str, message: str) -> Run:
     world = scene.pending()
     new = nodeclaim("new", created=scene.BROUGHT, registered=False)

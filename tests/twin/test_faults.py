@@ -189,7 +189,7 @@ def test_a_job_that_runs_through_every_window_is_never_killed() -> None:
 NO_WAY_BACK = "A drain cannot be undone when a replacement Pod fails."
 
 
-@KnownFailure(NO_WAY_BACK, "Workloads down: 8$").xfail
+@KnownFailure(NO_WAY_BACK, "Workloads down: 4$").xfail
 def test_a_night_without_the_registry_takes_no_deployment_down() -> None:
     run = night_without_the_registry(REVERSIBLE, 5 * DAY)
     assert none_of(run, EXPIRED) == []

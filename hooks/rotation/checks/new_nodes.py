@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.daemons import daemon_hazard
@@ -18,6 +19,7 @@ from hooks.rotation.successor.taints import first_untolerated_taint, placeholder
 
 _MAX_NODES: Final = 5
 _MAX_QUOTE_LENGTH: Final = 500
+_TIME_TO_START: Final = timedelta(minutes=1)
 
 
 def _possible_successors(obs: Observation, old: Claim) -> list[Claim]:
@@ -119,8 +121,10 @@ def _describe_unready_node(node: Node) -> str:
 def _describe_stuck_placeholder(obs: Observation, reader: Reader, node: Node) -> str:
     """Return what the kubelet says about a placeholder Pod that has not started on the Node, or ""."""
     pending = (pod for pod in obs.placeholders if pod.phase == "Pending")
-    pod = next((pod for pod in pending if pod.node_name == node.name), None)
-    if pod is None:
+    cached = next((pod for pod in pending if pod.node_name == node.name), None)
+    # The request may be stale, and must not cause a Warning about a rotation that has gone well.
+    pod = None if cached is None else reader.placeholder(cached.name)
+    if pod is None or (pod.phase, pod.node_name) != ("Pending", node.name):
         return ""
     causes = [pod.problem]
     # The status of a Pod that gets no network or volume says only ContainerCreating.
@@ -131,6 +135,10 @@ def _describe_stuck_placeholder(obs: Observation, reader: Reader, node: Node) ->
                 for event in reader.pod_events(pod.uid)
                 if event.is_warning and event.reason != "FailedScheduling"
             )
+    # Every Pod is in ContainerCreating for a moment, also if its node was slow to start.
+    is_new = isinstance(node.ready_since, datetime) and obs.now - node.ready_since < _TIME_TO_START
+    if is_new and causes[-1] == "ContainerCreating":
+        return ""
     return causes[-1] and (
         f"The new Node {node.name} is Ready, but the placeholder Pod has not started there. The"
         f" kubelet reports {_quote(causes[-1])}"
