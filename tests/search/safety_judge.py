@@ -39,8 +39,10 @@ def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
     if state.policy is None or not is_only_closed or host.note(names.CORDONED) is not None:
         return False
     if is_halted(pool):
-        has_failing_pod = any(node_of(pod) == host.name for pod in unready(state))
-        is_faulty = has_failing_pod or not ready(host)
+        # `synced` judges each Node that the halt adds to this list.
+        is_faulty = host.name in json.loads(str(pool.note(names.VERIFICATION_FAILED))).get(
+            "faulty", ()
+        )
         return is_faulty and host.note(names.DO_NOT_DISRUPT_OWNED) is None
     return pool.note(names.FREEZE) is None and any(node_of(pod) == host.name for pod in state.jobs)
 
@@ -144,6 +146,11 @@ def synced(state: State, new: State) -> None:
         running = {app_of(pod.obj) for pod in state.apps if is_ready(pod.obj)}
         victims = {name for _, _, name, *_ in was["move"].get("workloads", ())}
         expect(holds=victims <= running, promise="halt: ended while a workload was down")
+    failing = {node_of(pod) for pod in unready(state)} | {
+        n.name for n in state.nodes if not ready(n)
+    }
+    blamed = set(now.get("faulty", ())) - set(was.get("faulty", ()))
+    expect(holds=blamed <= failing, promise="halt: closes a healthy node")
     if now.get("trial") not in {None, was.get("trial")}:
         claim = find(state.claims, now["trial"])
         broken = any(node_of(pod) == f"node-{now['trial']}" for pod in unready(state))
