@@ -87,6 +87,8 @@ def an_autoscaler_scales_up_and_back(scene: Scene) -> None:
     pod = scene.singleton(again=NEVER)
     assert scene.evict(pod).status == DENIED
     scene.restarted()
+    # Until the new ReplicaSet has a Pod, a scale-up goes to the old one, whose Pods are Ready at once.
+    scene.await_status(replicas=2, updatedReplicas=1)
     scene.change({"spec": {"replicas": 2}})
     scene.wait_for("it is scaled up", lambda one: one.deployment["status"]["replicas"] > 2)
     time.sleep(SETTLING)
