@@ -10,7 +10,6 @@ minutes).
 from __future__ import annotations
 
 import os
-import re
 from collections import Counter, defaultdict
 from functools import cache
 
@@ -151,6 +150,4 @@ def test_wherever_a_fault_strikes_either_lane_the_end_is_the_same(journey: Journ
     struck = (
         (passed, point, fault) for passed in passes for point in passed.points for fault in Fault
     )
-    # Which lane gets which of the new nodes is chance.
-    swapped = re.compile(r"'Running', 'node-new-.'\) instead of \('Running', 'node-new-.'")
-    assert [line for each in struck for line in strike(*each) if not swapped.search(line)] == []
+    assert [line for each in struck for line in strike(*each)] == []

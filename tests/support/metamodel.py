@@ -151,11 +151,12 @@ class Cluster(Live):
             return
         wanted = {f"{p['metadata']['namespace']}/{p['metadata']['name']}": p for p in listed}
         observed = request["attachments"][names.POD_GROUP]
-        for name in observed.keys() - wanted.keys():
+        # The order of a set changes with Python's hash seed, and a journey must be repeatable.
+        for name in sorted(observed.keys() - wanted.keys()):
             there = self.objects[POD].get(name)
             if there is not None and _uid(there) == _uid(observed[name]):
                 self.remove_pod(name)
-        for name in wanted.keys() - observed.keys():
+        for name in sorted(wanted.keys() - observed.keys()):
             if name not in self.objects[POD]:
                 self.watch("create", wanted[name])
                 self._create(name, wanted[name])
