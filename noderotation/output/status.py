@@ -145,6 +145,15 @@ def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
             yield ""
 
 
+def _next_step(pool: PoolStatusReport) -> str:
+    """Return what the user can do, for the reasons whose detail does not say it."""
+    if pool.reason is Reason.SUSPENDED and pool.policy is not None and pool.policy.suspend:
+        return "To continue, set spec.suspend to false."
+    if pool.reason is Reason.MOVED_PODS_FAILING:
+        return causes.advice(pool.reason).replace("POOL", pool.pool)
+    return ""
+
+
 def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> Iterator[str]:
     if is_only_pool and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
@@ -167,10 +176,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
         cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"
     elif pool.detail and not is_repeated:
-        is_suspended = pool.reason is Reason.SUSPENDED and pool.policy and pool.policy.suspend
-        yield with_period(pool.detail) + " To continue, set spec.suspend to false." * bool(
-            is_suspended
-        )
+        yield f"{with_period(pool.detail)} {_next_step(pool)}".rstrip()
     skips = [words.skipped(node, now, UTC) for node in skipped]
     if is_only_pool or len(skips) <= _MAX_SKIPPED_AMONG_POOLS + 1:
         yield from _shortened(skips, "skipped node")

@@ -10,6 +10,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.core import parse_pod_leniently
+from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
@@ -277,6 +278,41 @@ def test_a_halt_rolls_back_a_surge_in_progress() -> None:
 def test_a_failure_that_does_not_halt_the_pool_lets_it_rotate(safety: Object) -> None:
     world = (policy(safety=safety), HALTED, A)
     assert (starts(planned(*world)), status(*world)["halt"]) == ("a 2 02:00", None)
+
+
+def test_the_status_says_how_to_continue_while_a_moved_pod_fails() -> None:
+    rotation: Object = {
+        "claim": "z",
+        "started": at("-12m"),
+        "completed": at("-10m"),
+        "successor": "new",
+    }
+    rotation |= {"old": ["ami-good", ""], "new": ["ami-bad", ""]}
+    crashed = unready(pod("web", "new"))
+    crashed["metadata"]["creationTimestamp"] = at("-11m")
+    death = {
+        "reason": "OOMKilled",
+        "exitCode": 137,
+        "startedAt": at("-10m"),
+        "finishedAt": at("-1m"),
+    }
+    crashed["status"]["containerStatuses"] = [
+        {"name": "web", "restartCount": 1, "lastState": {"terminated": death}}
+    ]
+    version = version_hash(parse_pod_leniently(crashed))
+    watch = {"rotations": [rotation | {"versions": version, "hosts": ["new"]}]}
+    watching = pool(marks=ours(watched=json.dumps(watch)))
+    world = (
+        policy("00:00-23:00"),
+        watching,
+        A,
+        node("new", "335h"),
+        crashed,
+        replica_set("web", 1),
+    )
+    assert status(*world)["reason"] == "MovedPodsFailing"
+    text = " ".join(run("status api", *world).stdout.split())
+    assert "If their nodes are not the cause, run `noderotation resume api`." in text
 
 
 def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -> None:
