@@ -14,6 +14,7 @@ from forecast.model import causes
 from forecast.model.causes import with_period
 from forecast.model.pool_status import PoolStatusReport
 from forecast.model.request_outcomes import last_end, unblocked
+from forecast.model.simulated_node import Cause
 from forecast.wording import all_named, counted, local, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
@@ -150,7 +151,7 @@ def _next_step(pool: PoolStatusReport) -> str:
     if pool.reason is Reason.SUSPENDED and pool.policy is not None and pool.policy.suspend:
         return "To continue, set spec.suspend to false."
     if pool.reason is Reason.MOVED_PODS_FAILING:
-        return causes.advice(pool.reason).replace("POOL", pool.pool)
+        return causes.advice_for(Cause(pool.reason), pool.pool)
     return ""
 
 
