@@ -276,12 +276,13 @@ spec:
                   type: boolean
                 strategy:
                   description: >-
-                    Specifies whether the replacement node is provisioned before or after the old node is
-                    deleted. Surge waits until the replacement is ready, and then deletes the old node.
-                    Recreate deletes the old node first, and is meant for NodePools that cannot have an extra
-                    node. The default is Surge.
+                    Specifies the order in which a node is replaced. Surge waits until the replacement is
+                    ready, and then deletes the old node. MoveFirst also evicts the Pods before that deletion,
+                    and keeps the old node if a new Pod does not become Ready. MoveFirst needs the ClusterRole
+                    noderotation-evictions. Recreate deletes the old node first, and is meant for NodePools
+                    that cannot have an extra node. The default is Surge.
                   type: string
-                  enum: [Surge, Recreate]
+                  enum: [Surge, MoveFirst, Recreate]
                 surge:
                   description: >-
                     Configures how nodes are replaced, including how many at once, the timeouts, and the

@@ -11,7 +11,6 @@ from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
 from forecast.model.simulation import simulate
 from forecast.nodepool_budgets import Disruption, drift_budgets_of, pauses_of
-from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -86,4 +85,4 @@ def expiring_later(fleet: Fleet, frozen: Mapping[str, Pool], now: datetime) -> l
 
 def _expires_frozen(claim: Claim, pool: Pool) -> bool:
     expiry = deadline(claim)
-    return expiry is not None and is_frozen(pool, expiry)
+    return expiry is not None and pool.is_frozen(expiry)

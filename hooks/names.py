@@ -96,6 +96,8 @@ LAST_CHANCE: Final = PREFIX + "last-chance"
 
 HAS_PRIMARY: Final = PREFIX + "has-primary"
 """Set to "true" if the old node ran a database's primary when its rotation started."""
+MOVES_FIRST: Final = PREFIX + "moves-first"
+"""Set to "true" with ``active-rotation-state`` if noderotation moves the Pods before the deletion."""
 FOR_DRIFT: Final = PREFIX + "for-drift"
 """The name of the NodeClaim being rotated, if drift was the only reason for its rotation."""
 
@@ -137,6 +139,16 @@ SHORTAGES: Final = PREFIX + "shortages"
 HEALTH_UNKNOWN: Final = PREFIX + "health-unknown"
 """Why the hook server cannot check a workload for which the NodePool waits (JSON). Only reports read it."""
 
+RETURNS: Final = PREFIX + "returns"
+"""The moves that went back, for as long as their old nodes exist (JSON).
+
+``noderotation resume`` removes this annotation, which ends the waits before the next attempts.
+"""
+
+MOVE_CHECK: Final = PREFIX + "move-check"
+"""``passed`` if the hook server may evict Pods and taint Nodes, and otherwise what the user must change."""
+MOVE_CHECK_PASSED: Final = "passed"
+
 DRIFT_PROBE: Final = PREFIX + "drift-probe"
 """The rotation that tests whether new nodes drift at once, and its result (JSON).
 
@@ -156,7 +168,7 @@ DRAINING: Final = "draining"
 
 # --- Annotations on the NodeClaim being rotated. Written and removed by direct API calls. ---
 STATE: Final = PREFIX + "state"
-"""The state of the NodeClaim's rotation: ``pending``, ``draining``, ``failed`` or ``expired``."""
+"""The state of the NodeClaim's rotation: ``pending``, ``moving``, ``draining``, ``failed``, ``expired``."""
 STARTED_AT: Final = PREFIX + "started-at"
 """When the current attempt to rotate the NodeClaim began (RFC 3339). ``readyTimeout`` counts from then."""
 FAILED_AT: Final = PREFIX + "failed-at"
@@ -194,6 +206,9 @@ PRE_PULL: Final = PREFIX + "pre-pull"
 
 The end of the attempt removes this annotation, unless the pre-pull made the attempt fail.
 """
+
+MOVE: Final = PREFIX + "move"
+"""The progress of the attempt in moving the node's Pods, with the MoveFirst strategy (JSON)."""
 
 SURGE_CLAIM: Final = PREFIX + "surge-claim"
 """The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
@@ -242,6 +257,8 @@ CLOSED: Final = PREFIX + "closed"
 """The key of the NoSchedule taint that closes a Node, and of the label that lets Metacontroller find it."""
 CLOSED_AT: Final = PREFIX + "closed-at"
 """When noderotation closed the Node (RFC 3339)."""
+CLOSED_FOR: Final = PREFIX + "closed-for"
+"""The name of the NodeClaim whose move has closed the Node. It is absent if the Node is closed otherwise."""
 
 TRUE: Final = "true"
 
@@ -342,8 +359,10 @@ UNPROTECTED_NAMESPACES: Final = ("kube-system", NAMESPACE)
 DRAIN_CONFIG_MAP: Final = "noderotation-drain"
 EVICTION_SERVER: Final = "noderotation-eviction"
 """The name of the eviction webhook's Deployment, Service and ServiceAccount."""
+EVICTION_ROLE: Final = "noderotation-evictions"
+"""The ClusterRole that lets the hook server evict Pods. Only the MoveFirst strategy needs it."""
 PROBE_POD: Final = "noderotation-doctor-probe"
-"""The Pod name with which ``noderotation doctor`` tests the eviction webhook. No such Pod needs to exist."""
+"""The Pod name with which dry runs test evictions. No such Pod needs to exist."""
 POLICY_GROUP: Final = "noderotation.io"
 POLICY_VERSION: Final = "v1alpha1"
 POLICY_KIND: Final = "RotationPolicy"

@@ -11,12 +11,11 @@ from forecast.wording import roughly
 from hooks.rotation.checks.drain_blockers import (
     describe_blocking_pods,
     describe_unevictable_pods,
-    do_not_disrupt_blocker,
     join_first,
     pods_to_drain,
-    refusing_budgets,
 )
 from hooks.rotation.model.durations import elapsed
+from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.policy.schedule import duration_or_none

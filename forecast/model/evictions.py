@@ -17,13 +17,10 @@ from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end, protection_period
 from forecast.model.new_capacity import PodRank, rank_of
 from hooks.rotation.checks.budgets import is_operator_managed, is_replaced_by_rollout, is_role_pdb
-from hooks.rotation.checks.drain_blockers import (
-    describe_blocking_pods,
-    do_not_disrupt_blocker,
-    pods_to_drain,
-)
+from hooks.rotation.checks.drain_blockers import describe_blocking_pods, pods_to_drain
 from hooks.rotation.checks.jobs import is_expected_to_finish
 from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety

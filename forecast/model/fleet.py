@@ -16,6 +16,7 @@ from hooks.drain.model import Deployment
 from hooks.lazy import lazy
 from hooks.rotation.checks.budgets import deployment_name, describe_owner
 from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation, RotationSettings, observe
@@ -198,6 +199,11 @@ class Fleet:
         """Return "", because a forecast assumes that the API server admits every placeholder Pod."""
         del pool_uid, since
         return ""
+
+    def move_refusals(self, node: str) -> MoveRefusals:
+        """Return no refusal. A forecast knows of one only from the NodePool's ``move-check`` annotation."""
+        del node
+        return MoveRefusals()
 
     def services(self, namespace: str) -> tuple[()]:
         """Return no Service, because a forecast assumes that every node may leave its load balancers."""

@@ -10,8 +10,8 @@ from forecast.model.fleet import Fleet
 from forecast.model.nodes import workloads_in_motion
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
-from hooks.rotation.checks.drain_blockers import refuses_eviction
 from hooks.rotation.health.controllers import workload_of
+from hooks.rotation.model.eviction import refuses_eviction
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety

@@ -1,4 +1,4 @@
-"""Sends the writes (patches, deletes and Events) of a NodePool sync to the API server, in order.
+"""Sends the writes (patches, evictions, deletes and Events) of a NodePool sync to the API server, in order.
 
 Before each write, this module reads the object and all that the write's guard needs. A patch tests the
 resourceVersion that was read, and is computed again after a conflict.
@@ -18,14 +18,22 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final, TypeAlias
 
-from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
+from hooks.cluster.errors import (
+    DENIAL_STATUSES,
+    ClusterError,
+    Conflict,
+    NotFound,
+    Refused,
+    Unavailable,
+)
 from hooks.cluster.events import EventRecorder
 from hooks.cluster.parsing import parse_api_object, parse_optional
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_node_patch, build_patch
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.responses import Json
+from hooks.cluster.restarts import find_restarts
 from hooks.cluster.verbs import Api
-from hooks.protocol.core import parse_node
+from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.rotation.checks.guards import claim_guard, delete_guard
 from hooks.rotation.cleanup.unused_nodes import find_claim_to_delete
@@ -38,13 +46,16 @@ from hooks.rotation.model.writes import (
     DeleteUnusedClaim,
     DeregisterNode,
     EmitEvent,
+    EvictPods,
     PatchClaim,
     ProtectNode,
     RefusedWrite,
     ReopenNode,
+    UndoRestarts,
     UnprotectNode,
     Write,
 )
+from hooks.rotation.move.guard import eviction_guard, may_evict
 from hooks.rotation.state.closed_nodes import close_change, close_faulty_change, reopen_change
 from hooks.rotation.state.node_marks import (
     PROTECTIONS,
@@ -56,8 +67,6 @@ from hooks.rotation.state.node_marks import (
 )
 
 _ComputeNodeChange: TypeAlias = Callable[[Node], NodeChange | None]
-_DENIAL_STATUSES: Final = frozenset({400, 403, 422})
-"""The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
 _PLACEHOLDER_TIMEOUT: Final = 1.0
 """The seconds for which the deletion of a placeholder Pod may delay the response."""
 
@@ -76,7 +85,7 @@ def _writing(verb: str, kind: str, name: str) -> Iterator[None]:
     try:
         yield
     except Refused as error:
-        if error.status not in _DENIAL_STATUSES:
+        if error.status not in DENIAL_STATUSES:
             raise
         raise _DeniedError((verb, kind, name), error) from error
 
@@ -119,14 +128,8 @@ class Applier:
         match write:
             case PatchClaim():
                 return self._patch_claim(write)
-            case ProtectNode(node, claim, cordon, avoid):
-                return self._patch_node(
-                    node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
-                )
-            case DeregisterNode(node, claim, at):
-                return self._patch_node(node, lambda n: deregister_change(n, claim, at))
-            case UnprotectNode():
-                return self._unprotect_node(write)
+            case ProtectNode() | DeregisterNode() | UnprotectNode():
+                return self._mark_node(write)
             case CloseNode() | ReopenNode():
                 self._close_or_reopen_node(write)
             case DeleteRotatedClaim():
@@ -135,11 +138,26 @@ class Applier:
                 # The response omits the Pod, so Metacontroller deletes it if this call fails.
                 with suppress(ClusterError):
                     self._api.briefly(_PLACEHOLDER_TIMEOUT).delete_pod(namespace, name, uid=uid)
+            case EvictPods():
+                return self._evict_pods(write)
+            case UndoRestarts():
+                return self._undo_restarts(write)
             case DeleteUnusedClaim():
                 self._delete_unused_claim(write)
             case EmitEvent():
                 self._recorder.record(write)
         return None
+
+    def _mark_node(self, write: ProtectNode | DeregisterNode | UnprotectNode) -> Reason | None:
+        match write:
+            case ProtectNode(node, claim, cordon, avoid):
+                return self._patch_node(
+                    node, lambda n: protect_change(n, claim, cordon=cordon, avoid=avoid)
+                )
+            case DeregisterNode(node, claim, at):
+                return self._patch_node(node, lambda n: deregister_change(n, claim, at))
+            case UnprotectNode():
+                return self._unprotect_node(write)
 
     def _patch_claim(self, write: PatchClaim) -> Reason | None:
         name = write.claim
@@ -167,7 +185,7 @@ class Applier:
 
     def _unprotect_node(self, write: UnprotectNode) -> Reason | None:
         def whole(node: Node) -> NodeChange | None:
-            return _unprotect_change_for(node, write.claim)
+            return _unprotect_change_for(node, write)
 
         def only(keys: tuple[str, ...]) -> _ComputeNodeChange:
             return lambda node: part_of(whole(node), keys)
@@ -184,8 +202,10 @@ class Applier:
 
     def _close_or_reopen_node(self, write: CloseNode | ReopenNode) -> None:
         # A Node that keeps conflicting is left to the next sync, so that no rotation waits for it.
-        if isinstance(write, CloseNode) and write.faulty:
-            self._patch_node(write.node, lambda node: close_faulty_change(node, write.now))
+        if isinstance(write, CloseNode) and (write.faulty or write.move):
+            self._patch_node(
+                write.node, lambda node: close_faulty_change(node, write.now, write.move)
+            )
             return
         if isinstance(write, CloseNode):
             self._patch_node(
@@ -224,6 +244,40 @@ class Applier:
             return None
         return Reason.CONFLICT
 
+    def _evict_pods(self, write: EvictPods) -> Reason | None:
+        evicted = 0
+        for namespace, name, uid in write.pods:
+            claim = self._reader.claim(write.claim)
+            refusal = eviction_guard(write, self._reader.pool(write.pool), claim)
+            if refusal is not None or claim is None:
+                return refusal
+            pod = parse_optional(parse_pod, f"Pod {name}", self._api.get_pod(namespace, name))
+            # The Pods were counted with this one as it was, so no sibling may go in its place.
+            if pod is None or not may_evict(write, claim.node_name, uid, pod):
+                return None
+            try:
+                with _writing("create", "an Eviction for Pod", pod.key):
+                    denial = self._api.evict_pod(namespace, name, uid=uid)
+            except Unavailable:
+                # The eviction may have happened. A broken webhook must not hold up the other workloads.
+                return None
+            evicted += not denial
+            if evicted >= write.count:
+                break
+        return None
+
+    def _undo_restarts(self, write: UndoRestarts) -> Reason | None:
+        refusal = None
+        for restart in find_restarts(self._api, write.node):
+            meta = restart.deployment["metadata"]
+            operations = restart.undo_patch(restart.deployment, write.now)
+            try:
+                with suppress(NotFound), _writing("patch", "Deployment", meta["name"]):
+                    self._api.patch_deployment(meta["namespace"], meta["name"], operations)
+            except Conflict:
+                refusal = Reason.CONFLICT
+        return refusal
+
     def _delete_rotated_claim(self, write: DeleteRotatedClaim) -> Reason | None:
         refusal, claim = delete_guard(self._reader, write)
         if refusal is not None or claim is None:
@@ -254,12 +308,12 @@ def _part_of_reopening(keys: tuple[str, ...], node: Node) -> NodeChange | None:
     return part_of(reopen_change(node), keys)
 
 
-def _unprotect_change_for(node: Node, claim: str) -> NodeChange | None:
+def _unprotect_change_for(node: Node, write: UnprotectNode) -> NodeChange | None:
     """Return the edits that remove noderotation's annotations, labels and cordon from ``node``.
 
-    ``claim`` names the old NodeClaim whose rotation added them. Return None if there is nothing to
-    remove, or if the Node's ``surge-for`` annotation names a different NodeClaim.
+    Return None if there is nothing to remove, or if the Node's ``surge-for`` annotation names a different
+    NodeClaim.
     """
-    if node.surge_for is not None and node.surge_for != claim:
+    if node.surge_for is not None and node.surge_for != write.claim:
         return None
-    return unprotect_change(node)
+    return unprotect_change(node, keep=write.keep)

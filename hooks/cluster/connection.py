@@ -131,18 +131,25 @@ class Connection:
         """Read and return one page of the collection at an API path. The API server may compress it."""
         return self._call("GET", path, query=query, compressed=True)
 
-    def create(self, path: str, body: Json) -> Json:
+    def create(self, path: str, body: Json, query: Mapping[str, str] = NO_QUERY) -> Json:
         """Create an object and return it. Raise AlreadyExists if its name is taken."""
-        return self._call("POST", path, body=body)
+        return self._call("POST", path, query=query, body=body)
 
-    def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
+    def patch(
+        self,
+        path: str,
+        ops: Sequence[Json],
+        *,
+        ask: bool = True,
+        query: Mapping[str, str] = NO_QUERY,
+    ) -> Json:
         """Apply a JSON Patch and return the patched object. Raise Conflict if a ``test`` operation fails.
 
         Raise Refused if the patch refers to a missing field. Telling these two failures apart takes an
         extra API read. Pass ``ask=False`` to skip that read and get Conflict for both.
         """
         try:
-            return self._call("PATCH", path, body=list(ops), content_type=JSON_PATCH)
+            return self._call("PATCH", path, query=query, body=list(ops), content_type=JSON_PATCH)
         except Refused as refused:
             if refused.status != UNPROCESSABLE or refused.fields:
                 raise

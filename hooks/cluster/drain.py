@@ -117,13 +117,6 @@ class DrainApiClient(BaseClient, DrainApi):
         )
 
     @override
-    def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        # Distinguishing a failed `test` from a missing path would cost a second API call. After a
-        # Conflict, the caller must read the Deployment and decide again in either case.
-        with self.connection.count("patch", DEPLOYMENTS):
-            return self.connection.patch(DEPLOYMENTS.object_path(name, namespace), ops, ask=False)
-
-    @override
     def patch_pod(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
         with self.connection.count("patch", PODS):
             return self.connection.patch(PODS.object_path(name, namespace), ops, ask=False)

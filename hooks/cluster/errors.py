@@ -6,9 +6,15 @@ No exception from ``kubernetes`` or ``urllib3`` escapes :mod:`hooks.cluster`, so
 
 from __future__ import annotations
 
-from typing import Any
+import re
+from http import HTTPStatus
+from typing import Any, Final
 
 from hooks.rotation.model.reader import ListTooLongError, ReadError, ReadTimeoutError
+
+DENIAL_STATUSES: Final = frozenset({400, 403, 422})
+"""The HTTP statuses with which admission webhooks, RBAC and admission policies refuse a request."""
+_RBAC_DENIAL: Final = re.compile(r'cannot [a-z]+ resource "')
 
 
 class ClusterError(ReadError):
@@ -62,6 +68,11 @@ class Refused(ClusterError):
         self.message = message
         self.fields = fields
 
+    @property
+    def is_by_rbac(self) -> bool:
+        """Whether the client lacks a permission. Otherwise admission control has denied the request."""
+        return self.status == HTTPStatus.FORBIDDEN and bool(_RBAC_DENIAL.search(self.message))
+
 
 class MalformedObject(ClusterError):
     """The API server returned an object that cannot be parsed as its kind, so the object cannot be used."""
@@ -77,6 +88,10 @@ class Unavailable(ClusterError):
 
     A write that fails with this error may still have been applied.
     """
+
+
+class TooManyRequests(Unavailable):
+    """The request was not carried out (HTTP 429). A PodDisruptionBudget denies an eviction this way."""
 
 
 class ListExpired(Unavailable):

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from hooks.cluster.resources import NODECLAIMS, NODES, Resource
 from hooks.rotation.model.decision import LogLine
-from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim, Write
+from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim, EvictPods, Write
 
 Value = TypeVar("Value")
 
@@ -45,8 +45,11 @@ class SharedLists:
         return result
 
     def forget_before(self, writes: Sequence[Write]) -> None:
-        """Drop all lists if one of ``writes`` deletes a NodeClaim, whose drain changes Pods and PDBs."""
-        if any(isinstance(write, DeleteRotatedClaim | DeleteUnusedClaim) for write in writes):
+        """Drop all lists if one of ``writes`` evicts Pods or deletes a NodeClaim, which changes Pods."""
+        if any(
+            isinstance(write, DeleteRotatedClaim | DeleteUnusedClaim | EvictPods)
+            for write in writes
+        ):
             self._results.clear()
 
     def take_log_lines(self) -> tuple[LogLine, ...]:

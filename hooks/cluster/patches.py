@@ -40,16 +40,16 @@ def build_patch(
     ``restarted_at`` restarts a Deployment.
     """
     wanted = deepcopy(observed)
-    _update(wanted, ["metadata", "annotations"], annotations)
-    _update(wanted, ["metadata", "labels"], labels)
+    update_map(wanted, ["metadata", "annotations"], annotations)
+    update_map(wanted, ["metadata", "labels"], labels)
     if unschedulable is not None:
         # Kubernetes omits the field from a Node that is not cordoned.
-        _update(wanted, ["spec"], {"unschedulable": True if unschedulable else None})
+        update_map(wanted, ["spec"], {"unschedulable": True if unschedulable else None})
     if closed is not None:
         _set_closed_taint(wanted, closed=closed)
     if restarted_at is not None:
         path = ["spec", "template", "metadata", "annotations"]
-        _update(wanted, path, {names.POD_TEMPLATE_RESTARTED_AT: restarted_at})
+        update_map(wanted, path, {names.POD_TEMPLATE_RESTARTED_AT: restarted_at})
     return patch_between(observed, wanted)
 
 
@@ -97,7 +97,7 @@ def _sorted(obj: Json) -> object:
     return json.loads(json.dumps(obj, sort_keys=True))
 
 
-def _update(obj: Json, path: Sequence[str], changes: Mapping[str, object]) -> None:
+def update_map(obj: Json, path: Sequence[str], changes: Mapping[str, object]) -> None:
     """Set the keys of the map at ``path`` in ``obj``, and remove the keys whose new value is None.
 
     A missing map is created only if it gets a key.
@@ -105,7 +105,7 @@ def _update(obj: Json, path: Sequence[str], changes: Mapping[str, object]) -> No
     name, *deeper = path
     child = obj.get(name) or {}
     if deeper:
-        _update(child, deeper, changes)
+        update_map(child, deeper, changes)
     else:
         for key, value in changes.items():
             if value is None:
@@ -122,4 +122,4 @@ def _set_closed_taint(node: Json, *, closed: bool) -> None:
     if closed:
         taints.append({"key": names.CLOSED, "effect": "NoSchedule"})
     if taints != present:
-        _update(node, ["spec"], {"taints": taints or None})
+        update_map(node, ["spec"], {"taints": taints or None})

@@ -7,6 +7,7 @@ This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
@@ -15,9 +16,17 @@ from typing import Final, TypeVar
 
 from hooks import names
 from hooks.cluster import resources
-from hooks.cluster.errors import NotServed, Refused, TooManyObjects
+from hooks.cluster.errors import (
+    DENIAL_STATUSES,
+    NotFound,
+    NotServed,
+    Refused,
+    TooManyObjects,
+    Unavailable,
+)
 from hooks.cluster.lists import ListQuery, SharedLists
 from hooks.cluster.parsing import parse_api_object, parse_optional
+from hooks.cluster.patches import build_node_patch
 from hooks.cluster.resources import UNFINISHED, Resource, escape_field_value
 from hooks.cluster.responses import Json
 from hooks.cluster.verbs import Api
@@ -43,12 +52,14 @@ from hooks.protocol.storage import (
     parse_volume_name,
 )
 from hooks.protocol.sync_errors import parse_rejection
+from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
+from hooks.rotation.state.closed_nodes import close_faulty_change
 
 Value = TypeVar("Value")
 
@@ -204,7 +215,7 @@ class ApiReader:
         Return an empty tuple if the hook server lacks the permission to list DaemonSets.
         """
         query = ListQuery(resources.DAEMONSETS, WHOLE_LIST_LIMIT)
-        return _if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", query)) or ()
+        return if_allowed(lambda: self._list(parse_daemon_set, "a DaemonSet", query)) or ()
 
     def volume(self, pod: Pod, volume: Volume) -> Volume:
         """Return a copy of a Pod's volume with the CSI driver and node affinity of its PersistentVolume.
@@ -250,6 +261,35 @@ class ApiReader:
         verdict = preview_eviction(parsed, terms, partial(self._is_single_node, namespace))
         return verdict.answer is Answer.DENY
 
+    def move_refusals(self, node: str) -> MoveRefusals:
+        """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""
+        try:
+            # The permission is checked before the API server finds that the Pod does not exist.
+            # A webhook that fails for such a Pod must not block every move.
+            with suppress(Unavailable):
+                self.api.evict_pod(
+                    self.namespace, names.PROBE_POD, uid=names.PROBE_POD, dry_run=True
+                )
+        except Refused as refused:
+            if not refused.is_by_rbac:
+                raise
+            return MoveRefusals(eviction=refused.message)
+        return MoveRefusals(taint=self._taint_refusal(node))
+
+    def _taint_refusal(self, name: str) -> str:
+        obj = self.api.get_node(name)
+        if obj is None:
+            raise NotFound(f"Node {name} does not exist")
+        node = parse_api_object(parse_node, f"Node {name}", obj)
+        change = close_faulty_change(node, LONG_AGO, node.owner_claim or name)
+        try:
+            self.api.patch_node(name, build_node_patch(obj, change), dry_run=True)
+        except Refused as refused:
+            if refused.status not in DENIAL_STATUSES:
+                raise
+            return refused.message
+        return ""
+
     def _is_single_node(self, namespace: str, claim: str) -> bool:
         obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
         return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
@@ -280,10 +320,10 @@ class ApiReader:
         return fetch() if self.shared is None else self.shared.read(query, fetch)
 
     def _get_optional(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
-        return _if_allowed(lambda: self.api.get_one(kind, name, namespace))
+        return if_allowed(lambda: self.api.get_one(kind, name, namespace))
 
 
-def _if_allowed(read: Callable[[], Value]) -> Value | None:
+def if_allowed(read: Callable[[], Value]) -> Value | None:
     """Call ``read`` and return its result, or None if RBAC forbids the read or the API lacks the kind.
 
     This lets a newer noderotation image keep working with an older ClusterRole that lacks a

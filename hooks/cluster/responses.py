@@ -18,6 +18,7 @@ from hooks.cluster.errors import (
     NotFound,
     NotServed,
     Refused,
+    TooManyRequests,
     Unavailable,
 )
 
@@ -60,7 +61,9 @@ def error_of(path: str, status: int, body: bytes) -> ClusterError:
             return ListExpired(
                 text, str(meta.get("continue") or "") if isinstance(meta, dict) else ""
             )
-        return Unavailable(text)
+        return (
+            TooManyRequests(text) if status == HTTPStatus.TOO_MANY_REQUESTS else Unavailable(text)
+        )
     return Refused(status, message, _invalid_fields(details))
 
 

@@ -10,7 +10,7 @@ changes, and the caller reports the result.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
@@ -33,6 +33,8 @@ from hooks.cluster.resources import (
     ROTATIONPOLICIES,
 )
 from hooks.cluster.responses import Json
+from hooks.cluster.restarts import find_restarts
+from hooks.cluster.verbs import ApiClient
 from hooks.protocol.core import parse_node
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
@@ -45,6 +47,7 @@ from hooks.rotation.cleanup.sweep import (
     is_stale,
     marker_of,
 )
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState, Node
 from hooks.rotation.state.annotations import record_attempt_end
@@ -69,8 +72,8 @@ MARKER_KEYS: Final = (
     names.DEREGISTERED_AT,
 )
 """The annotation and label keys that show that noderotation marked a Node or created a placeholder Pod."""
-CLOSED_KEYS: Final = (names.CLOSED, names.CLOSED_AT)
-"""The keys of the taint, the label and the annotation of a Node that is closed to new Pods."""
+CLOSED_KEYS: Final = (names.CLOSED, names.CLOSED_AT, names.CLOSED_FOR)
+"""The keys of the taint, the label and the annotations of a Node that is closed to new Pods."""
 DRAIN_KEYS: Final = (
     names.DRAIN_RESTARTED_AT,
     names.DRAIN_ROLLED_FOR,
@@ -81,7 +84,7 @@ DRAIN_KEYS: Final = (
 """The annotations of the graceful drain that are removed from Deployments on uninstall.
 
 The ``rollout-timeout`` annotation stays, because the user sets it. The ``restartedAt`` annotation
-in the Pod template also stays, because removing it would change the template and start a rollout.
+in the Pod template also stays, because removing it would start a rollout, unless the old Pod still runs.
 """
 
 
@@ -146,7 +149,11 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
         _delete_placeholder(editor, pod)
     for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
         editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
-    _remove_annotations(editor, NODECLAIM, CLAIM_KEYS)
+    claims = editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []
+    for claim in claims:
+        # The NodeClaim's record stays until its restarts are undone, so that a second run finds them.
+        if _undo_restarts_of_move(editor, claim):
+            editor.patch(NODECLAIM, claim, _removal_of(CLAIM_KEYS))
     _remove_drain_annotations(editor)
     return _result(editor)
 
@@ -171,6 +178,21 @@ def _uninstall_editor(connection: Connection, controller: str, *, dry_run: bool)
             f"DecoratorController first: kubectl delete decoratorcontroller {controller}"
         )
     return BulkEditor(connection, MAX_PATCH_ATTEMPTS, dry_run=dry_run)
+
+
+def _undo_restarts_of_move(editor: BulkEditor, obj: Json) -> bool:
+    """Take back the restarts that an unfinished move has caused. Return False after an error."""
+    node = (obj.get("status") or {}).get("nodeName")
+    if not node or not has_any_key(obj, (names.MOVE,)) or obj["metadata"].get("deletionTimestamp"):
+        return True
+    failures = len(editor.failures)
+    try:
+        for restart in find_restarts(ApiClient(editor.connection), node):
+            # The time does not matter, because the sweep goes on to remove that annotation too.
+            editor.patch(DEPLOYMENT, restart.deployment, partial(restart.undo_patch, now=ALWAYS))
+    except ClusterError as error:
+        editor.failures.append(Failure(NODECLAIM.name, obj["metadata"]["name"], str(error)))
+    return len(editor.failures) == failures
 
 
 def _remove_drain_annotations(editor: BulkEditor) -> None:
@@ -279,11 +301,18 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
 
 def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
     claim = parse_named(parse_nodeclaim, "NodeClaim", obj)
-    if not is_orphaned_claim(claim, (lane for pool in pools for lane in pool.lanes)):
+    # The NodePool's sync ends an orphaned move, because it also undoes the restarts.
+    if claim.move is not None or not is_orphaned_claim(
+        claim, (lane for pool in pools for lane in pool.lanes)
+    ):
         return []
     return build_patch(obj, annotations=record_attempt_end(ClaimState.FAILED, now))
 
 
 def _remove_annotations(editor: BulkEditor, kind: Kind, keys: Collection[str]) -> None:
     for obj in editor.list_with_keys(kind, keys) or []:
-        editor.patch(kind, obj, partial(build_patch, annotations=dict.fromkeys(sorted(keys))))
+        editor.patch(kind, obj, _removal_of(keys))
+
+
+def _removal_of(keys: Collection[str]) -> Callable[[Json], list[Json]]:
+    return partial(build_patch, annotations=dict.fromkeys(sorted(keys)))

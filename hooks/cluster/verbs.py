@@ -9,14 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from http import HTTPStatus
 from itertools import islice
 from typing import Final, Protocol, Self
 
 from typing_extensions import override
 
-from hooks.cluster.connection import PAGE_SIZE, Connection
-from hooks.cluster.errors import AlreadyExists, NotFound
+from hooks.cluster.connection import NO_QUERY, PAGE_SIZE, Connection
+from hooks.cluster.errors import AlreadyExists, Conflict, NotFound, Refused, TooManyRequests
 from hooks.cluster.resources import (
+    DEPLOYMENTS,
     NODECLAIMS,
     NODEPOOLS,
     NODES,
@@ -29,6 +31,9 @@ from hooks.cluster.responses import Json
 
 EVENT_TIMEOUT: Final = 1.0
 """The timeout for creating one Event, in seconds."""
+_DRY_RUN: Final = {"dryRun": "All"}
+_EVICTIONS: Final = replace(PODS, plural="pods/eviction")
+"""The resource under which evictions are counted."""
 
 
 class TimedApi(Protocol):
@@ -92,8 +97,8 @@ class Api(TimedApi, Protocol):
         Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
         """
 
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
-        """Apply a JSON Patch to a Node and return the patched Node.
+    def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
+        """Apply a JSON Patch to a Node and return the patched Node. A dry run stores nothing.
 
         Raise NotFound if the Node does not exist, and Conflict if a ``test`` operation fails.
         """
@@ -106,6 +111,15 @@ class Api(TimedApi, Protocol):
 
     def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:
         """Delete a Pod. Raise NotFound if it does not exist, and Conflict if its UID differs."""
+
+    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+        """Evict the Pod with this UID. Return why the eviction was denied, or "" if it was accepted.
+
+        Raise Refused if the hook server lacks the permission to evict Pods.
+        """
+
+    def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to a Deployment. Raise Conflict if it has changed, or NotFound."""
 
     def create_event(self, namespace: str, body: Json) -> bool:
         """Create an Event. Return False if an Event with the same name already exists."""
@@ -147,6 +161,13 @@ class BaseClient(TimedApi):
         except AlreadyExists:
             return False
         return True
+
+    def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to a Deployment. Raise Conflict if it has changed, or NotFound."""
+        # Distinguishing a failed `test` from a missing path would cost a second API call. After a
+        # Conflict, the caller must read the Deployment and decide again in either case.
+        with self.connection.count("patch", DEPLOYMENTS):
+            return self.connection.patch(DEPLOYMENTS.object_path(name, namespace), ops, ask=False)
 
     def _get(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         try:
@@ -202,9 +223,31 @@ class ApiClient(BaseClient, Api):
             return self.connection.patch(NODECLAIMS.object_path(name), ops)
 
     @override
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
+    def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
+        query = _DRY_RUN if dry_run else NO_QUERY
         with self.connection.count("patch", NODES):
-            return self.connection.patch(NODES.object_path(name), ops)
+            return self.connection.patch(NODES.object_path(name), ops, query=query)
+
+    @override
+    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+        path = f"{PODS.object_path(name, namespace)}/eviction"
+        eviction = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": name, "namespace": namespace},
+            "deleteOptions": {"preconditions": {"uid": uid}},
+        }
+        # A denial is the usual answer to an eviction, so it is not counted as a failed call.
+        with self.connection.count("create", _EVICTIONS):
+            try:
+                self.connection.create(path, eviction, _DRY_RUN if dry_run else NO_QUERY)
+            except (NotFound, Conflict, TooManyRequests) as denial:
+                return str(denial)
+            except Refused as denial:
+                if denial.is_by_rbac or denial.status == HTTPStatus.UNAUTHORIZED:
+                    raise
+                return denial.message
+        return ""
 
     @override
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:

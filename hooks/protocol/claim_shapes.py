@@ -51,6 +51,7 @@ class ClaimAnnotations(TypedDict, total=False):
     longest_grace: Annotated[str, Field(alias=names.LONGEST_GRACE)]
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
+    move: Annotated[str, Field(alias=names.MOVE)]
     failure_cause: Annotated[str, Field(alias=names.FAILURE_CAUSE)]
     due: Annotated[str, Field(alias=names.DUE)]
 

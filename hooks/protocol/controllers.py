@@ -5,6 +5,7 @@ from typing import Final, NotRequired
 from pydantic import StrictBool, StrictInt
 from typing_extensions import TypedDict
 
+from hooks import names
 from hooks.protocol import placement
 from hooks.protocol.common_fields import (
     ConditionDetail,
@@ -23,6 +24,8 @@ _JOB_ENDINGS: Final = ("Complete", "Failed", "FailureTarget", "SuccessCriteriaMe
 
 
 class _Meta(TypedDict, total=False):
+    annotations: dict[str, str] | None
+    generation: StrictInt | None
     deletionTimestamp: str | None
     ownerReferences: list[OwnerShape] | None
 
@@ -59,6 +62,8 @@ class _Spec(TypedDict, total=False):
 
 class _Status(TypedDict, total=False):
     replicas: StrictInt | None
+    observedGeneration: StrictInt | None
+    updatedReplicas: StrictInt | None
     readyReplicas: StrictInt | None
     active: StrictInt | None
     ready: StrictInt | None
@@ -116,7 +121,18 @@ def parse_controller(kind: str, value: object) -> Controller:
         unavailable_since=None if available else transition_time(conditions, "Available"),
         owner=_owner(shape["metadata"].get("ownerReferences") or []),
         first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
+        replaced_pod=_replaced_pod(shape["metadata"], status) if kind == "Deployment" else "",
     )
+
+
+def _replaced_pod(meta: _Meta, status: _Status) -> str:
+    """Return the UID in ``last-pod-uid`` while the rollout for that Pod is requested or unfinished."""
+    annotations = meta.get("annotations") or {}
+    is_observed = (status.get("observedGeneration") or 0) >= (meta.get("generation") or 0)
+    is_updated = (status.get("updatedReplicas") or 0) == (status.get("replicas") or 0)
+    if names.DRAIN_RESTARTED_AT not in annotations and is_observed and is_updated:
+        return ""
+    return annotations.get(names.DRAIN_LAST_POD_UID, "")
 
 
 def _first_ordinal(spec: _Spec) -> int | None:

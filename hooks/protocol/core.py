@@ -46,6 +46,7 @@ from hooks.rotation.model.quantity import Resources
 from hooks.rotation.successor.node_health import reports_fault
 from hooks.rotation.successor.pod_requests import max_resources
 
+_CRITICAL_CLASSES: Final = frozenset({"system-cluster-critical", "system-node-critical"})
 _ALWAYS: Final = "Always"
 _ALWAYS_ALLOW: Final = "AlwaysAllow"
 _INFEASIBLE: Final = "Infeasible"
@@ -180,6 +181,7 @@ def node_from(shape: NodeShape) -> Node:
         else parse_quantities(allocatable, "status.allocatable"),
         deregistered_at=parse_timestamp(annotations.get("deregistered_at")),
         kubelet_version=(status.get("nodeInfo") or {}).get("kubeletVersion") or "",
+        closed_for=annotations.get("closed_for"),
         closed_at=parse_timestamp(annotations.get("closed_at")),
         created=parse_timestamp(meta.get("creationTimestamp")),
         ready_since=transition_time(status.get("conditions"), READY),
@@ -215,6 +217,7 @@ def pod_from(shape: PodShape) -> Pod:
         controller_name=owner["name"],
         created=parse_timestamp(meta.get("creationTimestamp")),
         mirror="mirror" in annotations,
+        critical=spec.get("priorityClassName") in _CRITICAL_CLASSES,
         declared_daemon=annotations.get("daemon") == names.TRUE,
         # Prefer the annotation: it has the full NodeClaim name, which the label may truncate.
         surge_for=annotations.get("surge_for") or labels.get(names.SURGE_FOR),

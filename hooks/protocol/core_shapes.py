@@ -29,6 +29,7 @@ class KnownAnnotations(TypedDict, total=False):
     owned: Annotated[str, Field(alias=names.DO_NOT_DISRUPT_OWNED)]
     cordoned: Annotated[str, Field(alias=names.CORDONED)]
     deregistered_at: Annotated[str, Field(alias=names.DEREGISTERED_AT)]
+    closed_for: Annotated[str, Field(alias=names.CLOSED_FOR)]
     closed_at: Annotated[str, Field(alias=names.CLOSED_AT)]
     rollout_restart: Annotated[str, Field(alias=names.POD_TEMPLATE_RESTARTED_AT)]
     mirror: Annotated[str, Field(alias=names.MIRROR_ANNOTATION)]
@@ -258,6 +259,7 @@ class PodSpec(TypedDict, total=False):
 
     nodeName: str | None
     restartPolicy: str | None
+    priorityClassName: str | None
     terminationGracePeriodSeconds: StrictInt | None
     containers: list[ContainerShape] | None
     initContainers: list[ContainerShape] | None

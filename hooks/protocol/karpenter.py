@@ -45,6 +45,7 @@ from hooks.protocol.validation import from_object
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import MAX_LANES, lane_key
+from hooks.rotation.model.moves import NO_RETURNS, MoveState, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
@@ -88,6 +89,7 @@ _RECORDS: Final[Mapping[str, Any]] = {
     names.WATCHED: Watch,
     names.VERIFICATION_FAILED: Failures,
     names.UNRECOVERED: Unrecovered,
+    names.RETURNS: Returns,
     names.DRIFT_PROBE: DriftProbe,
 }
 """The type of each JSON annotation that blocks the NodePool if it is invalid."""
@@ -180,6 +182,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         surge_claim=annotations.get("surge_claim") or None,
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),
+        move=parse_record(MoveState, annotations.get("move")),
         failure_cause=annotations.get("failure_cause", ""),
         due_requested=annotations.get("due") == names.TRUE,
     )
@@ -255,6 +258,8 @@ def pool_from(shape: PoolShape) -> Pool:
         or NOTHING_UNRECOVERED,
         shortages=valid_record(Shortages, annotations.get("shortages")) or NO_SHORTAGES,
         health_unknown=valid_record(HealthUnknown, annotations.get("health_unknown")),
+        returns=valid_record(Returns, annotations.get("returns")) or NO_RETURNS,
+        move_check=annotations.get("move_check", ""),
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
         ahead_until=parse_timestamp(annotations.get("ahead_until")),

@@ -206,6 +206,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         cordon=None if surge.cordon is None else Cordon(surge.cordon),
         parallelism=1 if recreate else surge.parallelism or 1,
         recreate=recreate,
+        move_first=spec.strategy == "MoveFirst",
         rotate_drifted=bool(spec.rotate_drifted),
         rotate_ahead=bool(spec.rotate_ahead),
         safety=safety,

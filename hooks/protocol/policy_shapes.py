@@ -282,7 +282,7 @@ class PolicySpec(PolicyModel):
     dry_run: bool = Field(default=False, alias="dryRun")
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
     rotate_ahead: bool | None = Field(default=None, alias="rotateAhead")
-    strategy: Literal["Surge", "Recreate"] | None = None
+    strategy: Literal["Surge", "MoveFirst", "Recreate"] | None = None
     surge: Surge = Field(default_factory=Surge.model_construct)
     safety: SafetySpec | None = None
     pre_pull: PrePullSpec = Field(default=PrePullSpec.model_construct(), alias="prePull")

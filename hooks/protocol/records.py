@@ -1,4 +1,4 @@
-"""Parsing of the JSON records that workload safety and the pre-pull store in annotations.
+"""Parsing of the JSON records that workload safety, moves and the pre-pull store in annotations.
 
 :mod:`hooks.rotation.model.records` defines the records. Unknown JSON members are ignored, so that a later
 release can add some.
@@ -15,6 +15,7 @@ from pydantic import ValidationError
 
 from hooks.protocol.validation import adapter_for
 from hooks.rotation.model.images import PullRecord
+from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import (
     DriftProbe,
@@ -27,7 +28,17 @@ from hooks.rotation.model.records import (
 )
 
 Record = TypeVar(
-    "Record", Move, Watch, Failures, Unrecovered, Shortages, DriftProbe, PullRecord, HealthUnknown
+    "Record",
+    Move,
+    Watch,
+    Failures,
+    Unrecovered,
+    Shortages,
+    DriftProbe,
+    PullRecord,
+    HealthUnknown,
+    MoveState,
+    Returns,
 )
 
 STORED_YEARS: Final = range(1970, 9000)

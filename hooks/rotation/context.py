@@ -7,19 +7,23 @@ The type of a step's argument shows which objects exist:
 - :class:`Rotation` is a rotation in progress whose old NodeClaim still exists.
 - :class:`GovernedRotation` is a :class:`Rotation` in a NodePool that has a valid RotationPolicy.
 
+:mod:`hooks.rotation.move_context` has the input of the steps that move Pods.
+
 Attributes marked ``@lazy`` are computed once, on first use, and may read from the API server.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.deregistration import attempt_time_limit
+from hooks.rotation.checks.drain_blockers import describe_held_pods
 from hooks.rotation.checks.failover import Primary, primaries_on
-from hooks.rotation.checks.guards import cancellation, delete_guard, is_frozen, surge_ready
+from hooks.rotation.checks.guards import cancellation, delete_guard, move_guard, surge_ready
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import fatal_pull
@@ -30,6 +34,7 @@ from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
@@ -38,6 +43,7 @@ from hooks.rotation.model.policy import Cordon, Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
+from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.selection.loads import LoadReader
@@ -103,7 +109,7 @@ class View:
     @lazy
     def frozen(self) -> bool:
         """Whether the user has paused rotations with the NodePool's ``freeze`` annotation."""
-        return is_frozen(self.pool, self.now)
+        return self.pool.is_frozen(self.now)
 
     def stop(self, reason: Reason) -> Decision:
         """Return a ``Decision`` that changes nothing, reports ``reason`` and asks for another sync soon."""
@@ -201,16 +207,19 @@ class Rotation:
         """
         return self.claim.state in states
 
+    @property
+    def host_name(self) -> str:
+        """The name of the Node that the placeholder Pod is bound to or has left for a move, or ""."""
+        if isinstance(self.claim.move, MoveState):
+            return self.claim.move.successor
+        return "" if self.view.pod is None else self.view.pod.node_name
+
     @lazy
     def host(self) -> Node | None:
-        """The Node that the placeholder Pod is bound to, or None if there is no such Pod or Node.
-
-        The Node is read from the API server if the sync request does not contain it.
-        """
-        pod = self.view.pod
-        if pod is None or not pod.node_name:
+        """The Node named ``host_name``, or None. It is read from the API server if the request lacks it."""
+        if not self.host_name:
             return None
-        return self.view.node_named(pod.node_name) or self.reader.node(pod.node_name)
+        return self.view.node_named(self.host_name) or self.reader.node(self.host_name)
 
     @property
     def successor(self) -> str | None:
@@ -354,16 +363,44 @@ class GovernedRotation(Rotation):
         )
         return tuple(other for other in reservations if other.workloads & self.lane.workloads)
 
+    @lazy
+    def pods_to_move(self) -> list[Pod]:
+        """The Pods of the old node that a move would evict and watch."""
+        # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
+        held = describe_held_pods(self.reader, self.policy.safety, self.claim)
+        pods = movable_pods(self.reader.pods_on(self.claim.node_name), self.now)
+        return [pod for pod in pods if pod.key not in held]
+
+    @lazy
+    def will_move_pods(self) -> bool:
+        """Whether a move has yet to begin, so that Karpenter's drain is not the next thing to happen."""
+        if not self.policy.move_first or not self.is_surge or self.claim.move is not None:
+            return False
+        if self.lane.delete_decided:
+            return self.lane.moves_first
+        return not self.pool.move_problem and bool(self.pods_to_move)
+
+    @lazy
+    def move_refusal(self) -> Reason | None:
+        """The reason why the move must not begin now, or None. The check reads from the API server."""
+        if not self.will_move_pods:
+            return Reason.MODE_CHANGED
+        return move_guard(self.reader, self.deletion())
+
     def deletion(self) -> DeleteRotatedClaim:
         """Return the request to delete the old NodeClaim. The sync sends it to the API server later."""
         situation = self.governed.situation
+        policy = self.policy
+        # Some checks are less strict before a move, which can stop. Before a drain they never are.
+        if policy.move_first and not self.will_move_pods:
+            policy = replace(policy, move_first=False)
         # delete_guard uses these values to check the deletion just before it is sent.
         return DeleteRotatedClaim(
             pool=self.pool.name,
             claim=self.claim.name,
             uid=self.claim.uid,
             mode=self.lane.mode,
-            policy=self.policy,
+            policy=policy,
             suspended=situation.suspended,
             now=self.now,
             successor=self.successor,

@@ -19,12 +19,14 @@ from hooks.rotation.checks.guards import may_delete_without_successor
 from hooks.rotation.checks.node_checks import backoff_is_over
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.reports.gauges import claims_with_short_lead, compute_gauges
 from hooks.rotation.reports.health_unknown import publish_health_unknown
 from hooks.rotation.reports.invalid_state import report_invalid_annotations
@@ -37,11 +39,13 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     with_lane_keys,
 )
-from hooks.rotation.steps import drain, finish, rollback, wait
+from hooks.rotation.steps import drain, finish, move, move_end, rollback, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
 from hooks.rotation.steps.faulty_nodes import close_faulty_nodes
+from hooks.rotation.steps.move_permissions import review_permissions
 from hooks.rotation.steps.registration import record_registration
+from hooks.rotation.steps.returns import reopen_after_moves, review_returns
 from hooks.rotation.steps.setbacks import record_setbacks
 from hooks.rotation.steps.start import begin, give_way
 from hooks.rotation.steps.verify.lanes import review_rotations
@@ -89,7 +93,7 @@ class Section(Generic[ContextT]):
         return next((row.action(context) for row in self.rows if row.matches(context)), None)
 
 
-STATES_BEFORE_DRAINING: Final = (None, ClaimState.PENDING, ClaimState.FAILED)
+STATES_BEFORE_DRAINING: Final = (None, ClaimState.PENDING, ClaimState.MOVING, ClaimState.FAILED)
 """The values of a NodeClaim's ``state`` annotation before noderotation commits to deleting the NodeClaim."""
 
 
@@ -110,9 +114,28 @@ def _if_governed(view: View) -> GovernedRotation | None:
     return None if claim is None or governed is None else GovernedRotation(view, claim, governed)
 
 
+def _if_move_has_begun(view: View) -> GovernedRotation | None:
+    rotation = _if_governed(view)
+    if rotation is None or not rotation.claim.is_moving:
+        return None
+    # The move's record changes every few seconds, so the request's copy is often out of date.
+    claim = view.reader.claim(rotation.claim.name)
+    if claim is None or claim.uid != rotation.claim.uid or claim.deleting or not claim.is_moving:
+        return None
+    return GovernedRotation(view, claim, rotation.governed)
+
+
+def _if_moving(view: View) -> MovingRotation | None:
+    rotation = _if_move_has_begun(view)
+    if rotation is None or not isinstance(rotation.claim.move, MoveState):
+        return None
+    return MovingRotation(rotation, rotation.claim.move)
+
+
 def _if_surge(view: View) -> GovernedRotation | None:
     rotation = _if_governed(view)
-    return rotation if rotation is not None and rotation.is_surge else None
+    is_surge = rotation is not None and rotation.is_surge and not rotation.claim.is_moving
+    return rotation if is_surge else None
 
 
 def _if_without_successor(view: View) -> GovernedRotation | None:
@@ -121,6 +144,10 @@ def _if_without_successor(view: View) -> GovernedRotation | None:
 
 
 # --- Conditions that use only the sync request. ---
+
+
+def _always(_: Rotation) -> bool:
+    return True
 
 
 def _is_marked_draining(rotation: Rotation) -> bool:
@@ -157,6 +184,20 @@ def _needs_rollback(rotation: GovernedRotation) -> bool:
 
 def _is_delete_decided(rotation: GovernedRotation) -> bool:
     return rotation.lane.delete_decided and rotation.is_state(ClaimState.PENDING)
+
+
+def _may_act_on_decision(rotation: GovernedRotation) -> bool:
+    return (
+        _is_delete_decided(rotation) and not rotation.view.frozen and not _is_called_off(rotation)
+    )
+
+
+def _cannot_go_on_moving(rotation: GovernedRotation) -> bool:
+    """Return whether the move has been stopped, or an annotation that records it has been damaged."""
+    record = rotation.claim.move
+    if not isinstance(record, MoveState) or record.ended:
+        return True
+    return not rotation.is_state(ClaimState.MOVING) or not rotation.lane.moves_first
 
 
 def _already_failed(rotation: GovernedRotation) -> bool:
@@ -202,6 +243,10 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
     return rotation.not_up_reason is None
 
 
+def _may_delete_after_move(rotation: MovingRotation) -> bool:
+    return rotation.is_complete and rotation.last_objection is None
+
+
 def _may_resume_delete(rotation: GovernedRotation) -> bool:
     return rotation.delete_refusal in {None, Reason.DECISION_MISSING}
 
@@ -229,6 +274,9 @@ def _may_cancel_delete(rotation: GovernedRotation) -> bool:
 # records the decision on the NodePool. The second sets the NodeClaim's state to `draining`, checks every
 # condition again on the API server, and deletes the NodeClaim. If the process crashes after any write, the
 # next sync finds a row for the state that was left behind.
+#
+# With the MoveFirst strategy, the second sync sets the state to `moving` instead. The NodeClaim's `move`
+# annotation then records the progress, and the deletion follows when the Pods have been replaced.
 #
 # The sections go from the general to the specific. Each passes its rows a context whose type shows what
 # exists: the NodeClaim, or also a valid RotationPolicy.
@@ -258,6 +306,25 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         ),
     ),
     Section(
+        "a move of the old node's Pods has begun, and may have to be cleaned up",
+        _if_move_has_begun,
+        (
+            Row(Step.END_MOVE, lambda r: not r.lane.delete_decided, move_end.end_move),
+            Row(Step.STOP_MOVE, _cannot_go_on_moving, move_end.withdraw_move),
+        ),
+    ),
+    Section(
+        "the old node's Pods are being moved",
+        _if_moving,
+        (
+            Row(Step.STOP_MOVE, _always, move_end.stop_move, lambda r: r.ending is not None),
+            Row(Step.MOVE_PODS, _always, move.await_api_server, lambda r: r.read_error is not None),
+            Row(Step.GO_BACK, _always, move.go_back, lambda r: r.has_failed),
+            Row(Step.DELETE, _always, drain.delete, _may_delete_after_move),
+            Row(Step.MOVE_PODS, _always, move.move_pods),
+        ),
+    ),
+    Section(
         "the rotation is recorded on the NodePool, but its attempt has not begun",
         _if_governed,
         (Row(Step.GIVE_WAY, _has_not_begun, give_way, _must_yield),),
@@ -274,8 +341,14 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             Row(Step.STEP_BACK, _is_marked_draining, drain.step_back, _may_cancel_delete),
             Row(Step.ROLL_BACK, _needs_rollback, rollback.roll_back, _has_no_usable_successor),
             Row(
+                Step.BEGIN_MOVE,
+                lambda r: _may_act_on_decision(r) and r.lane.moves_first,
+                move.begin_move,
+                lambda r: r.move_refusal is None,
+            ),
+            Row(
                 Step.DELETE,
-                lambda r: _is_delete_decided(r) and not r.view.frozen and not _is_called_off(r),
+                lambda r: _may_act_on_decision(r) and not r.lane.moves_first,
                 drain.delete,
                 _successor_is_up,
             ),
@@ -361,7 +434,10 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     invalid = report_invalid_annotations(obs)
     short_lead = claims_with_short_lead(view)
     upkeep = (
-        _upkeep(view, decision) + review_closed_nodes(view, decision) + close_faulty_nodes(view)
+        _upkeep(view, decision)
+        + review_closed_nodes(view, decision)
+        + close_faulty_nodes(view)
+        + reopen_after_moves(view)
     )
     return replace(
         decision,
@@ -396,6 +472,8 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
     return (
         verified
         + review_drift_probe(view)
+        + review_returns(view)
+        + review_permissions(view)
         + record_registration(view.obs)
         + report_missed_windows(view)
         + publish_health_unknown(view.obs, decision, verified)
@@ -421,6 +499,8 @@ def _choose_step(view: View) -> Decision:
 def _no_match_reason(view: View) -> Reason:
     """Return the reason to report when no row of the state machine (``TABLE``) applies to this sync."""
     rotation = _if_governed(view)
+    if rotation is not None and rotation.claim.is_moving:
+        return Reason.STATE_CHANGED
     # Usually delete_guard has refused to delete the old NodeClaim, for a reason that only stops the sync.
     refusal = (
         rotation.delete_refusal if rotation is not None and _is_marked_draining(rotation) else None

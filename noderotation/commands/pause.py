@@ -15,7 +15,6 @@ from hooks.cluster.admin import AdminClient
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
-from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from noderotation.console import to_json
@@ -116,8 +115,8 @@ def _write(cluster: AdminClient, only: str | None, request: _Request) -> list[Fr
 
     def annotations(nodepool: Json) -> dict[str, str | None]:
         pool, until = parse_named(parse_nodepool, "NodePool", nodepool), request.until
-        keeps = until is not None and not request.shorten and is_frozen(pool, until)
-        before = pool.freeze if is_frozen(pool, request.now) else None
+        keeps = until is not None and not request.shorten and pool.is_frozen(until)
+        before = pool.freeze if pool.is_frozen(request.now) else None
         pool = pool if keeps else replace(pool, freeze=until)
         reasons = open_disruptions(pool, parse_disruption(nodepool), request.now)
         changes[pool.name] = FreezeChange(pool, before, tuple(reasons))

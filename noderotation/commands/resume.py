@@ -17,7 +17,6 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.checks.guards import is_frozen
 from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -131,7 +130,7 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         annotations=tuple(sorted(key for key in (*keys, *skipped) if key in present)),
         skipped=tuple(skipped.values()),
         pending=() if skipped else tuple(pending.values()),
-        freeze=pool.freeze if is_frozen(pool, datetime.now(UTC)) else None,
+        freeze=pool.freeze if pool.is_frozen(datetime.now(UTC)) else None,
     )
 
 

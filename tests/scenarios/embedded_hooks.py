@@ -70,6 +70,6 @@ class EmbeddedHooks:
         self._between.retarget(self._api_server.url)
 
     def _new_api_server(self) -> ApiServer:
-        api_server = ApiServer(self.cluster.store)
+        api_server = self.cluster.api_server()
         api_server.start()
         return api_server

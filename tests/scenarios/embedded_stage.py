@@ -23,7 +23,6 @@ from click.testing import CliRunner
 from noderotation.commands.main import group
 from simulator.cluster.controller import Pace
 from simulator.cluster.embedded import EmbeddedCluster
-from simulator.cluster.httpapi import ApiServer
 from simulator.recording import changes_of
 from simulator.verdict.history import Change
 from tests.scenarios.embedded_api import StoreApi
@@ -67,7 +66,7 @@ class EmbeddedStage:
         )
         self.api = StoreApi(self.cluster.store)
         self.hooks = EmbeddedHooks(self.cluster)
-        self._api_server = ApiServer(self.cluster.store)
+        self._api_server = self.cluster.api_server()
         self._history: list[Change] = []
         self._lock = threading.Lock()
 

@@ -187,10 +187,16 @@ class Hands:
         self.effect = Effect(claim=made)
         return made.obj
 
-    def patch_node(self, name: str, ops: Sequence[Json]) -> Json:
+    def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
         made = self._patched(self.one("nodes", name), ops)
-        self.effect = Effect(node=made)
+        self.effect = None if dry_run else Effect(node=made)
         return made.obj
+
+    def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
+        raise AssertionError(f"Pod {namespace}/{name} ({uid}) is evicted, with {dry_run=}")
+
+    def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
+        raise AssertionError(f"Deployment {namespace}/{name} is patched with {ops}")
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
         found = self.one("claims", name)

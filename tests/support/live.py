@@ -19,7 +19,10 @@ from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.drain import DrainApiClient
 from hooks.cluster.errors import AlreadyExists, ClusterError
 from hooks.cluster.verbs import ApiClient
+from simulator.cluster.clock import VirtualClock
+from simulator.cluster.controllers.eviction import evict
 from simulator.cluster.httpapi.server import ApiServer
+from simulator.cluster.httpapi.subresources import evictions
 from simulator.cluster.store.identity import copied
 from simulator.cluster.store.kinds import SERVED
 from tests.support.editable_store import EditableStore, Objects, key_of, target_of
@@ -69,8 +72,24 @@ class Live:
     @cached_property
     def api(self) -> Client:
         """The client whose calls are logged."""
-        server = connect_to(partial(response_of, ApiServer(self.store)))
+        subresources = {("pods", "eviction"): evictions(self._evict)}
+        api_server = ApiServer(self.store, subresources=subresources)
+        server = connect_to(partial(response_of, api_server))
         return Client(_Logged("", UNUSED_POOL, lambda: None, live=self, server=server))
+
+    def _evict(
+        self, namespace: str, name: str, *, uid: str, grace_seconds: int | None, dry_run: bool
+    ) -> None:
+        clock = VirtualClock(self._clock())
+        evict(
+            self.store,
+            clock,
+            namespace,
+            name,
+            uid=uid,
+            grace_seconds=grace_seconds,
+            dry_run=dry_run,
+        )
 
     def within(self, _deadline: float) -> Client:
         """Return the client, for a hook that asks for one with a deadline."""
@@ -129,9 +148,19 @@ class _Logged(Connection):
         return self.server.items(path, query)
 
     @override
-    def patch(self, path: str, ops: Sequence[Json], *, ask: bool = True) -> Json:
+    def patch(
+        self,
+        path: str,
+        ops: Sequence[Json],
+        *,
+        ask: bool = True,
+        query: Mapping[str, str] = NO_QUERY,
+    ) -> Json:
         target = target_of(path)
         kind, key = target.shown, key_of(target.namespace, target.name)
+        if query:
+            self._log_dry_run(f"patch {kind}", key)
+            return self.server.patch(path, ops, ask=ask, query=query)
         with self.live.writing(f"patch {kind}", key, {"patch": f"{kind}/{key}", "ops": list(ops)}):
             return self.server.patch(path, ops, ask=ask)
 
@@ -145,13 +174,28 @@ class _Logged(Connection):
             self.server.delete(path, uid=uid, resource_version=resource_version)
 
     @override
-    def create(self, path: str, body: Json) -> Json:
+    def create(self, path: str, body: Json, query: Mapping[str, str] = NO_QUERY) -> Json:
+        if body.get("kind") == "Eviction":
+            return self._evict(path, body, query)
         target, name = target_of(path), body["metadata"]["name"]
         if target.shown == "events":
             return self._create_event(path, target.place, body)
         logged = {"create": f"{target.shown}/{key_of(target.namespace, name)}"}
         with self.live.writing(f"create {target.shown}", name, logged):
             return self.server.create(path, body)
+
+    def _evict(self, path: str, body: Json, query: Mapping[str, str]) -> Json:
+        key = key_of(body["metadata"]["namespace"], body["metadata"]["name"])
+        if query:
+            self._log_dry_run("create evictions", key)
+            return self.server.create(path, body, query)
+        with self.live.writing("create evictions", key, {"evict": f"pods/{key}"}):
+            return self.server.create(path, body)
+
+    def _log_dry_run(self, verb: str, key: str) -> None:
+        self.live.reads.append(f"try {verb} {key}")
+        self.live.calls.append({"try": f"{verb} {key}"})
+        self.live.fault(f"try {verb}", key)
 
     def _create_event(self, path: str, namespace: str, body: Json) -> Json:
         name, regarding = body["metadata"]["name"], body["regarding"]

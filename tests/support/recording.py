@@ -25,9 +25,11 @@ from hooks.rotation.model.writes import (
     DeleteUnusedClaim,
     DeregisterNode,
     EmitEvent,
+    EvictPods,
     PatchClaim,
     ProtectNode,
     ReopenNode,
+    UndoRestarts,
     UnprotectNode,
     Write,
 )
@@ -160,8 +162,8 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
             return (kind, name) == (CLIENT[2], write.claim)
         case DeletePlaceholder():
             return (kind, name) == (CLIENT[4], write.name)
-        case DeleteUnusedClaim():
-            return kind == CLIENT[2]
+        case DeleteUnusedClaim() | EvictPods() | UndoRestarts():
+            return kind == CLIENT[2] and isinstance(write, DeleteUnusedClaim)
         case EmitEvent():
             return (kind, name) == (CLIENT[3], write.name)
 

@@ -1,8 +1,8 @@
 """The person on call, who follows the same rules in every run.
 
-The administrator learns of a fault only from an alarm: a halted NodePool, a crash loop, or an outage that has
-lasted 15 minutes. ``NodeRotationDeadlineNear`` pages too, but changes nothing here, because the runbook has
-no remedy for it that the other runs could use as well.
+The administrator learns of a fault only from an alarm: a halted NodePool, a move that went back, a crash
+loop, or an outage that has lasted 15 minutes. ``NodeRotationDeadlineNear`` pages too, but changes nothing
+here, because the runbook has no remedy for it that the other runs could use as well.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
 
+from hooks.names import RETURNS
 from simulator.cluster.controllers.podstatus import is_crash_looping, restarts_of
 from simulator.cluster.objects import annotations_of, is_terminating, name_of, namespace_of, uid_of
 from simulator.cluster.store.store import StoreEvent
@@ -44,7 +45,7 @@ class Administrator:
         self._stage, self._api, self._cluster = stage, stage.api, cluster
         self._unnoticed: list[Fault] = []
         self._availability = Availability()
-        self._halted: set[str] = set()
+        self._alarming: set[str] = set()
         self._crash_loops: dict[str, str] = {}
         """The workload of each Pod that is in a crash loop, by the Pod's UID."""
         self._faulty_nodes: list[str] = []
@@ -79,9 +80,9 @@ class Administrator:
 
     def _observe(self, event: StoreEvent) -> None:
         if event.resource.kind == "NodePool":
-            self._halted.discard(name_of(event.obj))
-            if is_halted(event.obj, self._cluster):
-                self._halted.add(name_of(event.obj))
+            self._alarming.discard(name_of(event.obj))
+            if is_halted(event.obj, self._cluster) or RETURNS in annotations_of(event.obj):
+                self._alarming.add(name_of(event.obj))
             self._look_for_causes()
         elif event.resource.kind == "Pod" and is_work(event.obj):
             self._observe_pod(event)
@@ -114,7 +115,7 @@ class Administrator:
 
     def _look_for_causes(self) -> None:
         for fault in [fault for fault in self._unnoticed if fault.victims]:
-            if fault.pool in self._halted or fault.victims & self._workloads_with_alarms():
+            if fault.pool in self._alarming or fault.victims & self._workloads_with_alarms():
                 self._unnoticed.remove(fault)
                 self._after(fault.takes, fault.repair)
 

@@ -11,9 +11,11 @@ from urllib.parse import urlsplit
 from typing_extensions import override
 
 from hooks.cluster import transport
+from hooks.names import MOVE
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
 from simulator.cluster.controller import Pace
+from simulator.cluster.objects import annotations_of
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
 from simulator.wsgiserver import WsgiServer
@@ -109,6 +111,9 @@ class _Stage(DirectStage):
             latest = max(latest, now + 2 * HOUR)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
+        # It would also prolong the outage of a Pod that a move is about to send back.
+        if any(MOVE in annotations_of(claim) for claim in self.api.find("NodeClaim")):
+            latest = min(latest, now + MINUTE)
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:

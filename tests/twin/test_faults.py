@@ -15,7 +15,7 @@ import pytest
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import name_of, namespace_of
 from tests.scenarios.stage import Object
-from tests.support.known_failures import KnownFailure, assert_no_problems
+from tests.support.known_failures import assert_no_problems
 from tests.twin import catalogue, incidents
 from tests.twin.apps import SMALL, App, annotated
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
@@ -29,8 +29,7 @@ pytestmark = pytest.mark.slow
 THURSDAY, FRIDAY = 3 * DAY, 4 * DAY
 NIGHTLY = Cluster((), duration=5 * DAY, lifetime=4 * DAY, days=EVERY_DAY, graceful_drain=True)
 """The set-up of Get started, with a short lifetime."""
-REVERSIBLE = NIGHTLY
-"""The set-up for the outcomes that need a rotation which can go back. No strategy can do that."""
+REVERSIBLE = replace(NIGHTLY, features={"strategy": "MoveFirst"})
 
 
 def run_of(*arrivals: Arrival, like: Cluster = NIGHTLY, until: timedelta = 5 * DAY) -> Timeline:
@@ -186,17 +185,12 @@ def test_a_job_that_runs_through_every_window_is_never_killed() -> None:
     assert_no_problems(none_of(run, KILLED, EXPIRED))
 
 
-NO_WAY_BACK = "A drain cannot be undone when a replacement Pod fails."
-
-
-@KnownFailure(NO_WAY_BACK, "Workloads down: 4$").xfail
 def test_a_night_without_the_registry_takes_no_deployment_down() -> None:
     run = night_without_the_registry(REVERSIBLE, 5 * DAY)
     assert none_of(run, EXPIRED) == []
     assert_no_problems(at_most(0, "Workloads down", workloads_down(run)))
 
 
-@KnownFailure(NO_WAY_BACK, FORCED).xfail
 def test_the_last_of_two_replicas_on_one_node_keeps_running_if_no_new_pod_can_start() -> None:
     pair = app(catalogue.deleted_tag, repair=NEVER, replicas=2, cpu=SMALL, pdb=True)
     run = run_of(pair, like=REVERSIBLE, until=THURSDAY + 12 * HOUR)
@@ -204,7 +198,6 @@ def test_the_last_of_two_replicas_on_one_node_keeps_running_if_no_new_pod_can_st
     assert workloads_down(run) == 0
 
 
-@KnownFailure(NO_WAY_BACK, "Workloads down: 1$").xfail
 def test_a_bad_image_takes_no_deployment_down_and_still_raises_an_alarm() -> None:
     image = app(incidents.bad_image, 2 * DAY, repair=12 * HOUR)
     run = run_of(*singles(3), image, like=REVERSIBLE)
@@ -215,7 +208,6 @@ def test_a_bad_image_takes_no_deployment_down_and_still_raises_an_alarm() -> Non
     assert nodes_lost_to_bad_nodes(run) == []
 
 
-@KnownFailure(NO_WAY_BACK, "Workloads down for over 20 minutes: 1$").xfail
 def test_a_bad_image_takes_a_statefulset_down_only_for_the_recovery_timeout() -> None:
     databases = [
         Arrival(f"db-{n}", partial(catalogue.single, kind="StatefulSet")) for n in range(3)
@@ -230,15 +222,11 @@ HUNG = app(catalogue.hung_replica, cpu="1800m")
 """Twelve replicas on six nodes."""
 
 
-@KnownFailure(
-    "A hung Pod closes its PDB, and nothing evicts that Pod first.", f"{EXPIRED}: 6$"
-).xfail
 def test_all_nodes_are_rotated_although_one_replica_hangs() -> None:
     run = run_of(HUNG, like=REVERSIBLE)
     assert_no_problems(none_of(run, EXPIRED))
 
 
-@KnownFailure("The Events name only the healthy Pods that the PDB protects.", "No Event").xfail
 def test_an_event_names_the_hung_pod_that_closes_a_pdb() -> None:
     run = run_of(HUNG, until=THURSDAY + 2 * HOUR)
     (hung,) = (pod for pod in run.before("Pod", MONDAY + 2 * DAY, HUNG.name) if not is_serving(pod))
@@ -248,20 +236,8 @@ def test_an_event_names_the_hung_pod_that_closes_a_pdb() -> None:
 
 @pytest.mark.parametrize(
     "stuck",
-    [
-        pytest.param(
-            app(catalogue.unrestartable, repair=NEVER),
-            marks=KnownFailure(NO_WAY_BACK, "The app is down, and 3 other").xfail,
-            id="broken configuration",
-        ),
-        pytest.param(
-            app(catalogue.pinned, quota=True),
-            marks=KnownFailure(
-                "A blocked canary blocks all other nodes.", "The app is up, and 3"
-            ).xfail,
-            id="quota",
-        ),
-    ],
+    [app(catalogue.unrestartable, repair=NEVER), app(catalogue.pinned, quota=True)],
+    ids=["broken configuration", "quota"],
 )
 def test_an_app_that_cannot_restart_stays_up_and_the_other_nodes_get_the_good_new_image(
     stuck: Arrival,

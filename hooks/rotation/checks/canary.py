@@ -98,7 +98,7 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
 
 def _is_taken(reader: Reader, name: str) -> bool:
     claim = reader.claim(name)
-    return claim is None or claim.state is ClaimState.DRAINING
+    return claim is None or claim.state in {ClaimState.MOVING, ClaimState.DRAINING}
 
 
 def canary_message(claim: str) -> str:

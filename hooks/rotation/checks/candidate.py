@@ -228,9 +228,14 @@ class Reservations:
         return resolve_governance(self._situation.obs.policies, pool.labels).policy
 
     @lazy
+    def other_pools(self) -> list[Pool]:
+        """The cluster's other NodePools."""
+        return other_pools(self._reader, self._situation.pool)
+
+    @lazy
     def waiting_pools(self) -> list[Pool]:
         """The other NodePools that have a node waiting for its turn."""
-        return [pool for pool in other_pools(self._reader, self._situation.pool) if pool.awaited]
+        return [pool for pool in self.other_pools if pool.awaited]
 
 
 @dataclass
@@ -312,7 +317,11 @@ class Candidate:
 
     def hazards(self) -> list[Hazard]:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""
-        return hazards_under(self.situation.policy, self.reader, self.claim, self.situation.now)
+        situation = self.situation
+        policy = situation.policy
+        if policy.move_first and (self.mode is not Mode.SURGE or situation.pool.move_problem):
+            policy = replace(policy, move_first=False)
+        return hazards_under(policy, self.reader, self.claim, situation.now)
 
     def moved_pods_blocker(self) -> StartBlocker | None:
         """Return why the Pods that earlier rotations moved allow no drain now, or None if they do."""

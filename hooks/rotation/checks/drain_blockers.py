@@ -22,7 +22,8 @@ from hooks.rotation.checks.budgets import (
     read_budgets,
     remark_on_owner,
 )
-from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
+from hooks.rotation.model.durations import ZERO, format_timestamp
+from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -140,25 +141,6 @@ def _termination_blocker(pod: Pod, now: datetime) -> str:
     return f"still terminating, although its grace period ended at {format_timestamp(pod.ends_by)}"
 
 
-def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
-    """Return a message if the Pod's ``do-not-disrupt`` annotation blocks eviction at ``now``, or else ""."""
-    # The value is "true", or a duration that counts from the Pod's start. A missing, invalid or expired
-    # annotation does not block.
-    text = pod.do_not_disrupt or ""
-    if text == names.TRUE:
-        return names.DO_NOT_DISRUPT
-    try:
-        duration = parse_duration(text)
-    except ValueError:
-        return ""
-    if duration <= ZERO:
-        return ""
-    if not isinstance(pod.started, datetime):
-        return f"{names.DO_NOT_DISRUPT} for {text} from the Pod's start"
-    until = add_clamped(pod.started, duration)
-    return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""
-
-
 def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
     """Return a description of the PodDisruptionBudgets that block the Pod's eviction, or "" if none does."""
     refusing = refusing_budgets(pod, budgets)
@@ -171,18 +153,6 @@ def _pdb_blocker(pod: Pod, budgets: Iterable[Budget]) -> str:
     return f"PodDisruptionBudget {refusing[0].name} allows no disruption" if refusing else ""
 
 
-def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:
-    """Return the PodDisruptionBudgets because of which the Eviction API refuses to evict the Pod now."""
-    if pod.phase == "Pending":
-        return []
-    matching = sorted(
-        (pdb for pdb in budgets if pdb_selects_pod(pdb, pod)), key=lambda pdb: pdb.name
-    )
-    if len(matching) > 1:
-        return matching
-    return [pdb for pdb in matching if refuses_eviction(pdb, pod)]
-
-
 def is_kept_although_unready(
     reader: Reader, claim: Claim, pod: Pod, budgets: Iterable[Budget]
 ) -> bool:
@@ -191,13 +161,6 @@ def is_kept_although_unready(
         return False
     # The Pods on the faulty node of a halt can recover only by leaving that node.
     return not any(pool.failures and pool.failures.trial == claim.name for pool in reader.pools())
-
-
-def refuses_eviction(budget: Budget, pod: Pod) -> bool:
-    """Return whether the PodDisruptionBudget, which selects the running Pod, refuses its eviction now."""
-    ready = any(kind == "Ready" and status == _TRUE for kind, status, _ in pod.conditions)
-    evicts_unready = budget.always_evicts_unhealthy or budget.enough_healthy
-    return budget.allowed <= 0 and (ready or not evicts_unready)
 
 
 def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str | None:

@@ -20,7 +20,7 @@ from hooks.rotation.checks.budgets import (
 from hooks.rotation.checks.drain_blockers import join_for_event, pods_to_drain
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.selectors import Selector
@@ -53,24 +53,56 @@ def primaries_on(reader: Reader, node: str) -> list[Primary]:
 
 def describe_missing_failovers(reader: Reader, safety: Safety, claim: Claim) -> str:
     """Return the failovers that must happen before the NodeClaim is deleted, or "" if there are none."""
+    problems: list[str] = []
+    for budget in _role_budgets(reader, safety, claim):
+        problems += _failover_problems(reader, budget, claim.node_name)
+    return join_for_event(problems)
+
+
+def has_replica_beside_primary(reader: Reader, node: str) -> bool:
+    """Return whether the Node runs a primary and another instance of the same database.
+
+    Some operators do not fail over until that instance has left, so the failover cannot come first.
+    """
+    for primary in primaries_on(reader, node):
+        if any(other.node_name == node for other in other_instances(reader, primary.pod)):
+            return True
+    return False
+
+
+def pods_kept_for_failover(reader: Reader, safety: Safety, claim: Claim) -> frozenset[str]:
+    """Return the Pods of the NodeClaim's Node that a move must not evict before a failover has finished."""
+    pods = reader.pods_on(claim.node_name)
+    kept: set[str] = set()
+    for budget in _role_budgets(reader, safety, claim):
+        primaries = {pod.key for pod in pods if pdb_selects_pod(budget, pod)}
+        kept |= primaries
+        if not primaries and _failover_problems(reader, budget, claim.node_name):
+            # No label shows any more which of these Pods is the former primary.
+            stateful = (pod for pod in pods if pod.controller_kind != "ReplicaSet")
+            kept |= {pod.key for pod in stateful if pod.namespace == budget.namespace}
+    return frozenset(kept)
+
+
+def _role_budgets(reader: Reader, safety: Safety, claim: Claim) -> list[Budget]:
+    """Return the PDBs whose role must leave the NodeClaim's Node, or has left it during this attempt."""
     budgets = {each.budget.key: each.budget for each in primaries_on(reader, claim.node_name)}
     # Once the role has left the node, only the NodeClaim's annotation shows that a failover is under way.
     for namespace, name in _RECORDED_BUDGET.findall(claim.failovers):
         budgets |= {each.key: each for each in reader.budgets(namespace) if each.name == name}
-    problems: list[str] = []
-    for key, budget in sorted(budgets.items()):
-        if is_operator_managed(safety, budget):
-            continue
-        try:
-            problems += _failover_problems(reader, budget, claim.node_name)
-        except ReadTimeoutError:
-            raise
-        except ReadError as error:
-            problems.append(f"the Pods of PodDisruptionBudget {key} cannot be checked ({error})")
-    return join_for_event(problems)
+    return [pdb for _, pdb in sorted(budgets.items()) if not is_operator_managed(safety, pdb)]
 
 
-def _failover_problems(reader: Reader, budget: Budget, node: str) -> Iterator[str]:
+def _failover_problems(reader: Reader, budget: Budget, node: str) -> list[str]:
+    try:
+        return list(_problems_of_role(reader, budget, node))
+    except ReadTimeoutError:
+        raise
+    except ReadError as error:
+        return [f"the Pods of PodDisruptionBudget {budget.key} cannot be checked ({error})"]
+
+
+def _problems_of_role(reader: Reader, budget: Budget, node: str) -> Iterator[str]:
     holders = reader.active_pods(budget.namespace, budget.selector or Selector())
     if not holders:
         yield f"no Pod has the primary role that PodDisruptionBudget {budget.key} protects"

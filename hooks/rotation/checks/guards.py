@@ -3,6 +3,7 @@
 The checks are needed because Metacontroller's request can be stale, repeated or forged.
 
 - :func:`delete_guard` runs before the old NodeClaim is deleted.
+- :func:`move_guard` runs before the old node's Pods are moved.
 - :func:`claim_guard` runs before a NodeClaim is patched.
 - :func:`create_guard` runs before a placeholder Pod is created.
 
@@ -12,30 +13,22 @@ the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`.
 
 from __future__ import annotations
 
-from datetime import datetime
-
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
+from hooks.rotation.checks.move_checks import move_is_permitted, node_may_be_tried_again
 from hooks.rotation.checks.pool_checks import not_halted, records_are_valid
-from hooks.rotation.checks.pre_delete import find_delete_objection, read_claim_of_node
+from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
-from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
+from hooks.rotation.move.progress import read_progress
 from hooks.rotation.policy.due import fallback_applies, is_due
 from hooks.rotation.successor import placeholder
-
-
-def is_frozen(pool: Pool, now: datetime) -> bool:
-    """Return whether the NodePool's ``freeze`` annotation pauses rotations at ``now``."""
-    if pool.freeze is None:
-        return False
-    # An annotation that cannot be parsed also pauses rotations.
-    return isinstance(pool.freeze, Malformed) or now < pool.freeze
 
 
 def is_being_removed(host: Node, claim: Claim | None) -> bool:
@@ -64,20 +57,23 @@ def surge_ready(
         return Reason.PLACEHOLDER_NOT_RUNNING
     if pod.node_name == claim.node_name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
-    host = reader.node(pod.node_name)
+    return successor_refusal(reader, pool, claim, pod.node_name, successor)
+
+
+def successor_refusal(
+    reader: Reader, pool: str, claim: Claim, node: str, successor: str | None = None
+) -> Reason | None:
+    """Return why the named Node cannot take the Pods of ``claim``, or None if it can."""
+    host = reader.node(node)
     if host is None:
         return Reason.HOST_LEAVING
-    return _successor_node_refusal(reader, pool, claim, host, successor)
-
-
-def _successor_node_refusal(
-    reader: Reader, pool: str, claim: Claim, host: Node, successor: str | None
-) -> Reason | None:
     if host.labels.get(names.NODEPOOL_LABEL) != pool:
         return Reason.HOST_OF_ANOTHER_POOL
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
-    owner = read_claim_of_node(reader, host, successor)
+    owner = read_claim_of_node(
+        reader, host, successor or (claim.surge_claim if claim.move else None)
+    )
     if owner is None or is_out_of_service(host, owner):
         return Reason.HOST_LEAVING
     if host.unschedulable:
@@ -88,9 +84,14 @@ def _successor_node_refusal(
 def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     """Return why the rotation of ``claim`` must be rolled back without counting a failure, or None.
 
-    That is the case if the NodePool is halted, or if the drift that started the rotation no longer counts.
+    For example, the NodePool is halted, or the drift that started the rotation no longer counts.
     """
-    blocker = records_are_valid(situation) or not_halted(situation)
+    blocker = (
+        records_are_valid(situation) or not_halted(situation) or move_is_permitted(situation, claim)
+    )
+    # After a return, the response that ends the rotation may have been lost.
+    if blocker is None and claim.state is None:
+        blocker = node_may_be_tried_again(situation, claim)
     if blocker is not None:
         return blocker.reason
     if situation.lane.for_drift == claim.name and not is_due(
@@ -115,6 +116,17 @@ def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | No
     The reason is None if the deletion is allowed. The NodeClaim is None if the request ``write`` is out of
     date, for example because the NodeClaim is already gone.
     """
+    return _guard(reader, write, ClaimState.DRAINING)
+
+
+def move_guard(reader: Reader, write: DeleteRotatedClaim) -> Reason | None:
+    """Return the reason not to begin moving the Pods, or None. A move begins only where a drain could."""
+    return _guard(reader, write, ClaimState.PENDING)[0]
+
+
+def _guard(
+    reader: Reader, write: DeleteRotatedClaim, state: ClaimState
+) -> tuple[Reason | None, Claim | None]:
     reader = CachingReader(reader)
     pool = reader.pool(write.pool)
     # The order of the checks matters, because only the first refusal is returned. Refusals that only stop
@@ -123,7 +135,7 @@ def delete_guard(reader: Reader, write: DeleteRotatedClaim) -> tuple[Reason | No
     if refusal is not None or pool is None:
         return refusal, None
     claim = reader.claim(write.claim)
-    refusal = _claim_refusal(claim, write.uid)
+    refusal = _claim_refusal(claim, write.uid, state)
     if refusal is not None or claim is None:
         return refusal, None
     # Refusals that cancel the decision to delete (OnDelete.STEP_BACK) come next. The caller uses the
@@ -142,18 +154,18 @@ def _anchor_refusal(pool: Pool | None, write: DeleteRotatedClaim) -> Reason | No
     return None if lane.mode is write.mode else Reason.MODE_CHANGED
 
 
-def _claim_refusal(claim: Claim | None, uid: str) -> Reason | None:
+def _claim_refusal(claim: Claim | None, uid: str, state: ClaimState) -> Reason | None:
     if claim is None or claim.uid != uid:
         return Reason.CLAIM_GONE
     if claim.deleting:
         return Reason.CLAIM_DELETING
-    return None if claim.state is ClaimState.DRAINING else Reason.STATE_CHANGED
+    return None if claim.state is state else Reason.STATE_CHANGED
 
 
 def _readiness_refusal(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
 ) -> Reason | None:
-    if is_frozen(pool, write.now):
+    if pool.is_frozen(write.now):
         return Reason.FROZEN
     lane = pool.lane_of(claim.name)
     if lane.abort == claim.name:
@@ -168,21 +180,40 @@ def _readiness_refusal(
     )
     if write.mode is not Mode.SURGE:
         refusal = None if may_delete_without_successor(situation, claim) else Reason.FALLBACK_NOT_OK
+    elif claim.state is ClaimState.DRAINING and (lane.moves_first or claim.move is not None):
+        refusal = cancellation(situation, claim) or _unfinished_move(reader, write, claim)
     else:
         refusal = cancellation(situation, claim) or surge_ready(
             reader, pool.name, claim, write.successor
         )
     if refusal is not None:
         return refusal
-    # The halt for such a failure reaches the NodePool only in a response, too late for this delete.
-    if write.policy.safety.enforce and _watched_successor_has_failed(reader, pool):
-        return Reason.AWAITING_CANARY
-    found = find_delete_objection(reader, write, pool, claim)
+    found = objection_to_drain(reader, write, pool, claim)
     if found is not None:
         return found.reason
     # The `active-rotation-state: draining` annotation is checked last. If only that annotation is missing,
     # the `resume-delete` step restores it.
     return None if lane.delete_decided else Reason.DECISION_MISSING
+
+
+def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) -> Reason | None:
+    """Return why the old node is still needed as the way back, or None if the Pods are replaced."""
+    move = claim.move
+    if not isinstance(move, MoveState) or move.returned is not None or move.ended:
+        return Reason.MOVING_PODS
+    if any(each.outstanding for each in read_progress(reader, move, claim.node_name, write.now)):
+        return Reason.MOVING_PODS
+    return successor_refusal(reader, write.pool, claim, move.successor)
+
+
+def objection_to_drain(
+    reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim
+) -> Objection | None:
+    """Return the reason to keep the old node although its successor is up, or None if there is none."""
+    # The halt for such a failure reaches the NodePool only in a response, too late for this delete.
+    if write.policy.safety.enforce and _watched_successor_has_failed(reader, pool):
+        return Objection(Reason.AWAITING_CANARY, "The new node of the last canary is not Ready")
+    return find_delete_objection(reader, write, pool, claim)
 
 
 def _watched_successor_has_failed(reader: Reader, pool: Pool) -> bool:

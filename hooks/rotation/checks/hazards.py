@@ -8,7 +8,8 @@ run before a rotation starts, and again immediately before the old NodeClaim is 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from fractions import Fraction
 from typing import Final, NamedTuple
@@ -20,7 +21,6 @@ from hooks.rotation.checks.budgets import (
     remark_on_owner,
 )
 from hooks.rotation.checks.drain_blockers import (
-    do_not_disrupt_blocker,
     is_kept_although_unready,
     join_for_event,
     pods_to_drain,
@@ -61,12 +61,14 @@ from hooks.rotation.model.durations import (
     format_go_duration,
     format_timestamp,
 )
+from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import OnLastChance, Policy, Safety
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.movable import hung_pods
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import deadline
 
@@ -91,10 +93,21 @@ class Hazard:
     """When an awaited Pod started. A Pod that has only just started may finish within seconds."""
 
 
-def find_hazards(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Hazard]:
-    """Return every reason why draining the NodeClaim's Node now would harm a Pod, most serious first."""
+def find_hazards(
+    reader: Reader, safety: Safety, claim: Claim, now: datetime, *, moves_first: bool = False
+) -> list[Hazard]:
+    """Return every reason why draining the NodeClaim's Node now would harm a Pod, most serious first.
+
+    With ``moves_first``, noderotation evicts the Pods itself, and can stop if a PDB stays closed.
+    """
     pods = [pod for pod in pods_to_drain(reader.pods_on(claim.node_name)) if not pod.deleting]
     budgets = read_budgets(reader, safety, pods)
+    if moves_first:
+        # A move evicts the hung Pods first, and their replacements are expected to open the PDB.
+        patience = safety.recovery_timeout
+        budgets = [
+            replace(b, allowed=1) if hung_pods(pods, b, patience, now) else b for b in budgets
+        ]
     found: list[Hazard] = []
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)
@@ -133,7 +146,9 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
 
 def hazards_under(policy: Policy, reader: Reader, claim: Claim, now: datetime) -> list[Hazard]:
     """Return the hazards for which the policy can postpone the drain of the NodeClaim's Node."""
-    found = find_hazards(reader, policy.safety, claim, now) if policy.safety.enforce else []
+    found = []
+    if policy.safety.enforce:
+        found = find_hazards(reader, policy.safety, claim, now, moves_first=policy.move_first)
     return found + job_hazards(reader, policy, claim, now)
 
 
@@ -302,6 +317,8 @@ def _budget_hazards(drain: _Drain, pod: Pod, budget: Budget) -> Iterator[Hazard]
         why = f"{covered}, which allows no disruption"
         if not pod.ready:
             why += " even of a Pod that is not Ready (see its unhealthyPodEvictionPolicy)"
+        elif unready := _first_unready_pod(reader, budget):
+            why += f" while Pod {unready.key} is not Ready"
         why += f". {at_once}" if at_once else remark_on_owner(reader, budget, pod)
         yield _hazard(_refusal_of(pod), pod, why, outlook_of_budgets(reader, [budget]))
     elif at_once:
@@ -310,6 +327,19 @@ def _budget_hazards(drain: _Drain, pod: Pod, budget: Budget) -> Iterator[Hazard]
             why = f"{covered}, which lets {budget.allowed} of the node's {len(leaving)} Pods leave"
             outlook = outlook_of_shortage(reader, workloads_of_pods(leaving))
             yield _hazard(_refusal_of(pod), pod, f"{why}. {at_once}", outlook)
+
+
+def _first_unready_pod(reader: Reader, budget: Budget) -> Pod | None:
+    """Return the Pod that has kept the PDB closed for the longest, or None if no Pod is known to do so."""
+    if budget.never_allows or budget.selector is None:
+        return None
+    pods: Sequence[Pod] = ()
+    with suppress(ListTooLongError):
+        pods = reader.active_pods(budget.namespace, budget.selector)
+    unready = (pod for pod in pods if not pod.ready and not pod.deleting)
+    return min(
+        unready, key=lambda pod: (str(pod.ready_since or pod.created), pod.key), default=None
+    )
 
 
 def _ordering_hazards(reader: Reader, pod: Pod) -> list[Hazard]:

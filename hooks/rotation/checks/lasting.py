@@ -11,10 +11,10 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks import names
-from hooks.rotation.checks.drain_blockers import do_not_disrupt_blocker
 from hooks.rotation.health.controllers import read_health, workloads_of_pods
 from hooks.rotation.health.shortages import short_since
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod

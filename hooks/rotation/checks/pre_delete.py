@@ -16,7 +16,11 @@ from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.deregistration import plan_deregistration
 from hooks.rotation.checks.drain_blockers import why_drain_cannot_finish
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain
-from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
+from hooks.rotation.checks.failover import (
+    FAILOVER_ADVICE,
+    describe_missing_failovers,
+    has_replica_beside_primary,
+)
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.checks.resized_pods import with_template_sizes
@@ -74,7 +78,9 @@ def find_delete_objection(
     drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim)
     if drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
-    pod = reader.placeholder(placeholder_name_for(claim.name)) if write.mode is Mode.SURGE else None
+    # After a move, the Pods that run on the successor have shown more than the checks of that node could.
+    awaits_successor = write.mode is Mode.SURGE and claim.move is None
+    pod = reader.placeholder(placeholder_name_for(claim.name)) if awaits_successor else None
     host = None if pod is None else reader.node(pod.node_name)
     # Check the successor node before the expensive list calls below: a surge waits here for many syncs.
     if host is not None and (
@@ -126,6 +132,9 @@ def find_reason_to_wait(
 def _check_failovers(reader: Reader, policy: Policy, claim: Claim) -> Objection | None:
     missing = describe_missing_failovers(reader, policy.safety, claim)
     if not missing:
+        return None
+    # The move takes the replica off the node, and keeps the primary until the failover has finished.
+    if policy.move_first and has_replica_beside_primary(reader, claim.node_name):
         return None
     detail = f"The drain waits for a failover, because {missing}. {FAILOVER_ADVICE}"
     return Objection(Reason.DISRUPTION_NOT_ALLOWED, detail, awaits_failover=True)

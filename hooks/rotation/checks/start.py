@@ -23,6 +23,12 @@ from hooks.rotation.checks.capacity_checks import (
     pool_can_surge,
 )
 from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
+from hooks.rotation.checks.move_checks import (
+    move_is_permitted,
+    node_may_be_tried_again,
+    returns_have_not_ended_the_window,
+    workloads_may_be_tried_again,
+)
 from hooks.rotation.checks.node_checks import (
     backoff_is_over,
     claim_is_due,
@@ -140,6 +146,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     PoolCheck(last_rotation_is_verified, routine=True),
     PoolCheck(no_canary_is_running, routine=True),
     PoolCheck(failure_pause_is_over, routine=True),
+    PoolCheck(returns_have_not_ended_the_window),
     PoolCheck(pool_is_ready),
     # The dry run is the last check of the NodePool, because it reports what would start otherwise.
     PoolCheck(not_a_dry_run, reopens=True),
@@ -148,6 +155,8 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     ClaimCheck(claim_is_ready),
     ClaimCheck(claim_is_due),
     ClaimCheck(backoff_is_over),
+    ClaimCheck(node_may_be_tried_again),
+    ClaimCheck(move_is_permitted),
     NodeCheck(node_exists),
     NodeCheck(not_opted_out),
     NodeCheck(node_is_ready),
@@ -156,6 +165,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     NodeCheck(primaries_can_fail_over),
     NodeCheck(drain_can_end),
     NodeCheck(no_drift_probe_is_running),
+    WorkloadCheck(workloads_may_be_tried_again),
     WorkloadCheck(workloads_not_reserved),
     WorkloadCheck(no_earlier_deadline_waits),
     WorkloadCheck(no_unscheduled_pods),

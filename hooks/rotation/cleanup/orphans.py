@@ -15,16 +15,16 @@ from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import PatchClaim, UnprotectNode, Write
+from hooks.rotation.model.writes import PatchClaim, UndoRestarts, UnprotectNode, Write
 from hooks.rotation.state.annotations import record_attempt_end
-from hooks.rotation.state.node_marks import marked_for
+from hooks.rotation.state.node_marks import marked_for, unprotect_change
 from hooks.rotation.state.records import protecting_claims
 
 
 def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
     """Return whether the NodeClaim is annotated as being rotated, although no lane is rotating it."""
     # The states `failed` and `expired` do not count, because they are meant to remain after a rotation.
-    in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
+    in_progress = claim.state in {ClaimState.PENDING, ClaimState.MOVING, ClaimState.DRAINING}
     # A NodeClaim that is being deleted is left to Karpenter.
     if not in_progress or claim.deleting:
         return False
@@ -45,12 +45,15 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     if current_pool is None:
         return Upkeep()
     writes: list[Write] = [
-        UnprotectNode(node.name, node.surge_for or "")
+        UnprotectNode(node.name, node.surge_for or "", keep=_is_kept(current_pool, node))
         for node in nodes
         if _has_orphaned_markers(current_pool, node)
     ]
     orphaned = [claim for claim in claims if is_orphaned_claim(claim, current_pool.lanes)]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
+    writes += [
+        UndoRestarts(claim.node_name, obs.now) for claim in orphaned if claim.move is not None
+    ]
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.
@@ -58,7 +61,13 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
 
 
 def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
-    return node.marked and not any(marked_for(node, claim) for claim in protecting_claims(pool))
+    if not node.marked or any(marked_for(node, claim) for claim in protecting_claims(pool)):
+        return False
+    return unprotect_change(node, keep=_is_kept(pool, node)) is not None
+
+
+def _is_kept(pool: Pool, node: Node) -> bool:
+    return pool.returns.keeps(node.name, node.surge_for) and not pool.deleting
 
 
 def _orphaned_claim_report(claim: Claim) -> LogLine:

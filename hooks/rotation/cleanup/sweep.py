@@ -33,6 +33,8 @@ POOL_KEYS: Final = (
     names.UNRECOVERED,
     names.SHORTAGES,
     names.HEALTH_UNKNOWN,
+    names.RETURNS,
+    names.MOVE_CHECK,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,
     names.AHEAD_UNTIL,
@@ -81,6 +83,8 @@ def is_stale(mark: RotationMarker, pools: Sequence[Pool]) -> bool:
     after the Node or Pod, so that ``pools`` includes a rotation that has just started.
     """
     rotating = [claim for pool in pools for claim in protecting_claims(pool)]
+    # The old node of a move that went back stays protected.
+    rotating += (each.claim for pool in pools for each in pool.returns.moves)
     if mark.claim is not None:
         return mark.claim not in rotating
     if mark.label is not None:
@@ -103,6 +107,6 @@ def is_left_closed(
     for pool in owners:
         policy = resolve_governance(policies, pool.labels).policy
         is_faulty = pool.failures is not None and node.name in pool.failures.faulty
-        if policy is not None and (policy.jobs or is_faulty):
+        if node.closed_for is not None or (policy is not None and (policy.jobs or is_faulty)):
             return closed_since(node) is None
     return True

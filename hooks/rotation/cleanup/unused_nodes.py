@@ -12,6 +12,7 @@ from hooks import names
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.checks.pre_pull import fatal_pull
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
@@ -85,22 +86,29 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     if pod is not None and not pod.deleting:
         return None
     candidate = reader.claim(write.claim)
-    if candidate is None or candidate.uid != write.uid or candidate.state is not ClaimState.PENDING:
-        return None
-    # The attempt must have timed out, failed its pre-pull or been aborted, or the NodePool must have lost
-    # its RotationPolicy.
-    over = (
-        write.policy is None
-        or is_overdue(write.policy, candidate.started_at, write.now)
-        or fatal_pull(write.policy, candidate) is not None
-    )
-    if not over and lane.abort != candidate.name:
+    if candidate is None or candidate.uid != write.uid or not _is_over(write, lane, candidate):
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
     if unused is None or unused.pool != write.pool or unused.deleting:
         return None
     pods = reader.pods_on(unused.node_name) if unused.node_name else ()
     return unused if all(_is_disposable(pod, candidate) for pod in pods) else None
+
+
+def _is_over(write: DeleteUnusedClaim, lane: Lane, candidate: Claim) -> bool:
+    """Return whether the attempt to rotate ``candidate`` no longer needs a new node."""
+    if candidate.state is ClaimState.MOVING:
+        return isinstance(candidate.move, MoveState) and bool(candidate.move.ended)
+    if candidate.state is not ClaimState.PENDING or candidate.move is not None:
+        return False
+    # The attempt must have timed out, failed its pre-pull or been aborted, or the NodePool must have lost
+    # its RotationPolicy.
+    return (
+        write.policy is None
+        or is_overdue(write.policy, candidate.started_at, write.now)
+        or fatal_pull(write.policy, candidate) is not None
+        or lane.abort == candidate.name
+    )
 
 
 def _find_unused_claim(
@@ -186,4 +194,6 @@ def _is_disposable(pod: Pod, candidate: Claim) -> bool:
         pre_pull_name_for(candidate.name),
     )
     is_own = pod.name in own_names and pod.surge_for == candidate.name
-    return finished or pod.mirror or pod.is_daemon or is_own
+    # A Pod that has been sent back may still be stopping.
+    is_sent_back = pod.deleting and candidate.move is not None
+    return finished or is_sent_back or pod.mirror or pod.is_daemon or is_own

@@ -17,6 +17,7 @@ from hooks.rotation.health.controllers import (
     workload_of,
     workloads_of_pods,
 )
+from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
@@ -74,11 +75,18 @@ def slow_startups(pods: Iterable[Pod]) -> tuple[tuple[str, int], ...]:
     """Return the title of each workload whose Pods started slowly, with the seconds of the slowest Pod."""
     found: dict[str, int] = {}
     for pod in ready_pods_to_move(pods):
-        if isinstance(pod.ready_since, datetime) and isinstance(pod.created, datetime):
-            took = pod.ready_since - pod.created
-            if SLOW_STARTUP < took <= MAX_STARTUP and (workload := workload_of(pod)):
-                found[workload.title] = max(found.get(workload.title, 0), took.seconds)
+        took = startup_time(pod)
+        if took > SLOW_STARTUP and (workload := workload_of(pod)):
+            found[workload.title] = max(found.get(workload.title, 0), took.seconds)
     return tuple(sorted(found.items()))
+
+
+def startup_time(pod: Pod) -> timedelta:
+    """Return how long a Ready Pod took to become Ready, or zero if that is unknown."""
+    if not isinstance(pod.ready_since, datetime) or not isinstance(pod.created, datetime):
+        return ZERO
+    took = pod.ready_since - pod.created
+    return took if took <= MAX_STARTUP else ZERO
 
 
 def startup_allowance(move: Move, workload: Workload) -> timedelta:

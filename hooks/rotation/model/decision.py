@@ -15,6 +15,7 @@ from typing import Any, Final, TypeAlias
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Failures
@@ -41,6 +42,11 @@ class Step(StrEnum):
     DECIDE_DELETE = "decide-delete"
     WAIT_AGAIN = "wait-again"
     BEGIN_AGAIN = "begin-again"
+    BEGIN_MOVE = "begin-move"
+    MOVE_PODS = "move-pods"
+    GO_BACK = "go-back"
+    STOP_MOVE = "stop-move"
+    END_MOVE = "end-move"
     DELETE = "delete"
     DELETE_WITHOUT_SUCCESSOR = "delete-without-successor"
     RESUME_DELETE = "resume-delete"
@@ -129,6 +135,8 @@ class PoolGauges:
     """Whether a rotation or a verification waits because the health of a workload cannot be determined."""
     halt: Failures | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
+    returns: tuple[Return, ...] = ()
+    """The moves that went back, and whose old nodes have not been rotated since."""
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""

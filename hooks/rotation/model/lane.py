@@ -63,6 +63,7 @@ class Lane:
     last_chance: Annotated[str | None, Stored(names.LAST_CHANCE)] = None
     for_drift: Annotated[str | None, Stored(names.FOR_DRIFT)] = None
     has_primary: Annotated[bool, Stored(names.HAS_PRIMARY)] = False
+    moves_first: Annotated[bool, Stored(names.MOVES_FIRST)] = False
     successor_size: Annotated[str | None, Stored(names.SUCCESSOR_SIZE)] = None
     waiting: Annotated[frozenset[str] | None, Stored(names.WAITING)] = None
     """The workloads that a drain still reserves while it only waits, or None for any other rotation."""

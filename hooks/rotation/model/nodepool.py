@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 
+from hooks import names
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import NO_RETURNS, Return, Returns
 from hooks.rotation.model.nodes import Taint
-from hooks.rotation.model.parsed import ParsedDuration, ParsedTime
+from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import (
     NO_SHORTAGES,
@@ -49,6 +53,8 @@ class Pool:
     shortages: Shortages = NO_SHORTAGES
     health_unknown: HealthUnknown | None = None
     unrecovered: Unrecovered = NOTHING_UNRECOVERED
+    returns: Returns = NO_RETURNS
+    move_check: str = ""
     drift_probe: DriftProbe | None = None
     registered_since: ParsedTime = None
     ahead_until: ParsedTime = None
@@ -94,8 +100,31 @@ class Pool:
 
     @property
     def is_under_suspicion(self) -> bool:
-        """Whether a rotation has left a workload or a node broken, and none has succeeded since."""
-        return self.failures is not None or any(each.suspect for each in self.unrecovered.broken)
+        """Whether a rotation has broken something or has gone back, and none has succeeded since."""
+        if self.failures is not None or self.returns_in_a_row:
+            return True
+        return any(each.suspect for each in self.unrecovered.broken)
+
+    @property
+    def returns_in_a_row(self) -> list[Return]:
+        """The moves that have gone back since the NodePool's last successful rotation."""
+        if not self.returns.moves:
+            return []
+        ends = (lane.last_rotation_at for lane in self.lanes)
+        last_success = max((at for at in ends if isinstance(at, datetime)), default=ALWAYS)
+        return [each for each in self.returns.moves if each.at > last_success]
+
+    @property
+    def move_problem(self) -> str:
+        """Why the hook server may not move Pods, or "" if it may or has not checked yet."""
+        return "" if self.move_check == names.MOVE_CHECK_PASSED else self.move_check
+
+    def is_frozen(self, now: datetime) -> bool:
+        """Return whether the ``freeze`` annotation pauses rotations at ``now``."""
+        if self.freeze is None:
+            return False
+        # An annotation that cannot be parsed also pauses rotations.
+        return isinstance(self.freeze, Malformed) or now < self.freeze
 
     def lane(self, number: int) -> Lane:
         """Return the lane with this number. A lane without annotations is empty."""

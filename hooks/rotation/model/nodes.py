@@ -10,6 +10,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.images import PullRecord
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.parsed import Malformed, ParsedDuration, ParsedTime
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.records import UNKNOWN_REVISION, Revision
@@ -24,6 +25,7 @@ class ClaimState(StrEnum):
     """The progress of a NodeClaim's rotation, as stored in the NodeClaim's ``state`` annotation."""
 
     PENDING = "pending"
+    MOVING = "moving"
     DRAINING = "draining"
     FAILED = "failed"
     EXPIRED = "expired"
@@ -74,6 +76,7 @@ class Claim:
     spread_relaxed: bool = False
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
+    move: MoveState | Malformed | None = None
     failure_cause: str = ""
     due_requested: bool = False
     # The next six fields are set only if the NodeClaim was read from the API server. They are empty if the
@@ -106,6 +109,13 @@ class Claim:
     def failed_attempts(self) -> int:
         """The number of failed attempts. An invalid ``retry-count`` gives the longest backoff."""
         return self.retry_count if isinstance(self.retry_count, int) else _ASSUMED_RETRY_COUNT
+
+    @property
+    def is_moving(self) -> bool:
+        """Whether a move of the node's Pods has begun and has yet to end, even if its record is damaged."""
+        if self.state is ClaimState.DRAINING:
+            return False
+        return self.state is ClaimState.MOVING or self.move is not None
 
     @property
     def was_frozen(self) -> bool:
@@ -150,13 +160,16 @@ class Node:
     ready_since: ParsedTime = None
     """When the ``Ready`` condition last changed."""
     closed_at: ParsedTime = None
+    closed_for: str | None = None
+    """The name of the NodeClaim whose move has closed the Node."""
     deregistered_at: ParsedTime = None
 
     @property
     def closed(self) -> bool:
         """Whether the Node has the taint, the label or the annotation with which noderotation closes it."""
         tainted = any(taint.key == names.CLOSED for taint in self.taints)
-        return tainted or names.CLOSED in self.labels or self.closed_at is not None
+        is_annotated = self.closed_at is not None or self.closed_for is not None
+        return tainted or names.CLOSED in self.labels or is_annotated
 
     @property
     def rebooting(self) -> bool:

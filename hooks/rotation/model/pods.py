@@ -169,6 +169,8 @@ class Pod:
     has_pull_secrets: bool = False
     pull_status: PullStatus | None = None
     """The progress of a pre-pull Pod, and None for any other Pod."""
+    critical: bool = False
+    """Whether the Pod has one of Kubernetes' two PriorityClasses for critical add-ons."""
     declared_daemon: bool = False
     """Whether the Pod has the annotation ``cluster-autoscaler.kubernetes.io/daemonset-pod: "true"``."""
     unreadable: str = ""
@@ -288,6 +290,8 @@ class Controller:
     """The number of the first Pod of a StatefulSet that creates its Pods in order, and otherwise None."""
     template_requests: Mapping[str, Resources] = field(default_factory=dict)
     """The requests in the Pod template, by container name. The Pod-level requests have the name ""."""
+    replaced_pod: str = ""
+    """The UID of the Pod that the graceful drain is replacing with a rollout of this Deployment, or empty."""
 
 
 @dataclass(frozen=True, slots=True)

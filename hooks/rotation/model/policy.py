@@ -121,6 +121,8 @@ class Policy:
     """None if ``surge.cordon`` is unset. Only the cordon of a node with a primary is then delayed."""
     parallelism: int = 1
     recreate: bool = False
+    move_first: bool = False
+    """Whether a surge moves the Pods before it deletes the old node (``strategy: MoveFirst``)."""
     rotate_drifted: bool = False
     rotate_ahead: bool = False
     safety: Safety = Safety()

@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final, ParamSpec, Protocol, TypeVar
 
+from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import (
@@ -143,6 +144,9 @@ class Reader(Protocol):
         stops. Return False if the webhook is not installed.
         """
 
+    def move_refusals(self, node: str) -> MoveRefusals:
+        """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""
+
 
 class CachingReader:
     """A :class:`Reader` that caches its results, so that repeating a read gives the same answer."""
@@ -171,6 +175,7 @@ class CachingReader:
         self.daemon_sets = _cached(reader.daemon_sets)
         self.volume_limits = _cached(reader.volume_limits)
         self.is_rolled = _cached(reader.is_rolled)
+        self.move_refusals = reader.move_refusals
 
     def briefly(self) -> Reader:
         """Return a new caching reader with a short timeout, for optional reads."""

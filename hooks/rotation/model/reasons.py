@@ -26,6 +26,7 @@ MORE_TIME: Final = (
     "Add or lengthen maintenanceWindows, so that the node is rotated before it expires."
 )
 """The advice about timing when no single change has helped in a simulation."""
+_AFTER_RETURN: Final = "Fix the cause, and run `noderotation resume POOL`."
 _PREVIEW: Final = "To preview the rotations first, run `noderotation plan --as-if-active`."
 
 
@@ -123,6 +124,11 @@ class Reason(StrEnum):
         note="A rotation attempt failed or was aborted, so no rotation starts until surge.failurePause has"
             " passed.",
     )
+    REPEATED_RETURNS = Traits(
+        "RepeatedReturns", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
+        warns=True, intended=False, timed=True, harm=None, event=None,
+        meaning="two moves in a row went back, which ends the maintenance window", advice=_AFTER_RETURN,
+    )
     NODE_POOL_NOT_READY = Traits(
         "NodePoolNotReady", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
         warns=True, intended=False, timed=False, harm=None, event=Event(On.BLOCKED_POOL, "Warning"),
@@ -140,6 +146,12 @@ class Reason(StrEnum):
         warns=False, intended=False, timed=False, harm=None, event=None,
         meaning="an attempt to rotate a node failed, and noderotation waits before it tries that node again",
         advice="",
+    )
+    MOVE_NOT_PERMITTED = Traits(
+        "MoveNotPermitted", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.SENTENCE,
+        warns=True, intended=False, timed=False, harm=None, event=Event(On.POOL | On.CLAIM, "Warning"),
+        meaning="the hook server may not evict Pods or taint Nodes, as MoveFirst requires",
+        advice="Run `noderotation doctor`, and apply what is missing.",
     )
     NO_CANDIDATE = Traits(
         "NoCandidate", Topic.POOL, OnDelete.STOP, Delay.NONE, Detail.SENTENCE,
@@ -170,6 +182,11 @@ class Reason(StrEnum):
         meaning="the NodePool cannot provision a new node that could run the old node's Pods",
         advice="Change the NodePool's template so that new nodes meet the Pod's scheduling requirements, or"
             " relax those requirements.",
+    )
+    WAITING_AFTER_RETURN = Traits(
+        "WaitingAfterReturn", Topic.NODE, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
+        warns=True, intended=False, timed=False, harm=None, event=None,
+        meaning="a move of the node or of one of its workloads went back", advice=_AFTER_RETURN,
     )
     OPTED_OUT = Traits(
         "OptedOut", Topic.NODE, OnDelete.STEP_BACK, Delay.OWN, Detail.SENTENCE,
@@ -309,6 +326,18 @@ class Reason(StrEnum):
         "SurgeReady", Topic.PROGRESS, OnDelete.STOP, event=None,
         meaning="the replacement node is ready, and noderotation has decided to delete the old NodeClaim",
     )
+    MOVE_STARTED = stage(
+        "MoveStarted", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Normal"),
+        meaning="noderotation is about to evict the first Pods",
+    )
+    MOVING_PODS = stage(
+        "MovingPods", Topic.PROGRESS, OnDelete.STEP_BACK, event=None,
+        meaning="noderotation is evicting Pods and waiting for their replacements",
+    )
+    RETURNING = stage(
+        "Returning", Topic.PROGRESS, OnDelete.STOP, event=None,
+        meaning="noderotation is sending failed Pods back to the old node",
+    )
     DRAIN_STARTED = stage(
         "DrainStarted", Topic.PROGRESS, OnDelete.STOP, event=None,
         meaning="noderotation has deleted the old NodeClaim, which makes Karpenter drain the node",
@@ -349,6 +378,10 @@ class Reason(StrEnum):
     ROTATION_FAILED = stage(
         "RotationFailed", Topic.END, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
         meaning="an attempt to rotate a node failed and was rolled back, so the old node stays in service",
+    )
+    MOVE_RETURNED = stage(
+        "MoveReturned", Topic.END, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
+        meaning="a replacement Pod was not Ready in time, so the old node stays in service",
     )
     FALLBACK_WITHDRAWN = stage(
         "FallbackWithdrawn", Topic.END, OnDelete.STOP, event=None,

@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
@@ -87,6 +88,8 @@ class UnprotectNode:
 
     node: str
     claim: str
+    keep: bool = False
+    """Whether the Node keeps ``do-not-disrupt``, because a move has gone back to it or may yet do so."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +112,8 @@ class CloseNode:
     """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
     faulty: bool = False
     """Whether the Node is closed because of a halt. It then gets no protection from Karpenter."""
+    move: str = ""
+    """The NodeClaim whose move closes the Node, or empty. Such a Node gets no protection either."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,12 +153,49 @@ class DeleteRotatedClaim:
 class DeletePlaceholder:
     """A request to delete a placeholder Pod without waiting for Metacontroller. It never stops a sync.
 
-    It has no guard of its own, so it must follow the :class:`DeleteRotatedClaim` of the same rotation.
+    It has no guard of its own, so it must follow the write that deletes the old NodeClaim or begins its move.
     """
 
     namespace: str
     name: str
     uid: str
+
+
+class PodToEvict(NamedTuple):
+    """One Pod. The UID keeps a later Pod with the same name from being evicted in its place."""
+
+    namespace: str
+    name: str
+    uid: str
+
+
+@dataclass(frozen=True, slots=True)
+class EvictPods:
+    """A request to try the evictions of ``pods`` in order, until ``count`` of them have been accepted.
+
+    Before each eviction, noderotation reads the NodePool, the NodeClaim and the Pod again. An eviction that
+    a PodDisruptionBudget or a webhook denies does not stop the sync.
+    """
+
+    pool: str
+    claim: str
+    uid: str
+    move: MoveState
+    """The record that the old NodeClaim must have."""
+    pods: tuple[PodToEvict, ...]
+    count: int
+    now: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class UndoRestarts:
+    """A request to take back the graceful drain's restarts for the Pods that still run on a Node.
+
+    It has no guard of its own, so it must follow a read or a patch of the Node's NodeClaim.
+    """
+
+    node: str
+    now: datetime
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,6 +251,8 @@ Write: TypeAlias = (
     | ReopenNode
     | DeleteRotatedClaim
     | DeletePlaceholder
+    | EvictPods
+    | UndoRestarts
     | DeleteUnusedClaim
     | EmitEvent
 )

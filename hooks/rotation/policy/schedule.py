@@ -21,6 +21,7 @@ from hooks.rotation.policy.windows import WindowFigures, longest_wait, window_fi
 
 SYNC_MARGIN: Final = timedelta(minutes=2)
 """A margin added to the maximum duration of a rotation, for the time spent waiting between syncs."""
+_MAX_YEARS_AHEAD: Final = 100
 ASSUMED_GRACE_PERIOD: Final = timedelta(hours=1)
 """The drain duration to assume when ``terminationGracePeriod`` is unset and the drain has no time limit."""
 _DEFAULT_FAILURE_PAUSE: Final = timedelta(minutes=10)
@@ -175,6 +176,14 @@ def deregistration_time(policy: Policy) -> timedelta:
 def expected_wait_after_ready(policy: Policy) -> timedelta:
     """Return how long the delete is expected to wait once the new node is Ready."""
     return expected_pre_pull_time(policy) + deregistration_time(policy)
+
+
+def storable_deadline(claim: Claim, now: datetime) -> datetime | None:
+    """Return :func:`deadline` in whole seconds, or None if it is centuries away and cannot be stored."""
+    expiry = deadline(claim)
+    if expiry is None or expiry.year > now.year + _MAX_YEARS_AHEAD:
+        return None
+    return expiry.replace(microsecond=0)
 
 
 def deadline(claim: Claim) -> datetime | None:

@@ -17,7 +17,8 @@ from hooks.rotation.state.halt import faulty_nodes
 def closed_events(view: View, reopening: Container[str]) -> Iterator[EmitEvent]:
     """Yield a NodeClosed Event for each recently closed Node that is not named in ``reopening``."""
     for node in (node for node in view.obs.nodes if node.name not in reopening):
-        since = closed_since(node)
+        # The Events of a move explain its taints.
+        since = closed_since(node) if node.closed_for is None else None
         claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
         if claim is not None:
             purpose = "so that its Jobs can finish before its rotation"

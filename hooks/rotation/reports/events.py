@@ -57,6 +57,7 @@ _HOW_ROTATED: Final = {
         "strategy is Recreate."
     ),
 }
+_MOVED_FIRST: Final = "noderotation moved its Pods before Karpenter drained the rest."
 NORMAL_EVENTS: Final = names.NORMAL_EVENTS | {
     reason for reason in Reason if reason.traits.event and reason.traits.event.type == "Normal"
 }
@@ -101,7 +102,8 @@ def _final_event_name(view: View) -> str:
 def completed_event(view: View) -> EmitEvent:
     """Return the RotationCompleted Event, for a NodeClaim that noderotation deleted and that is now gone."""
     name = _final_event_name(view)
-    note = f"NodeClaim {view.lane.anchor} was rotated. {_HOW_ROTATED[view.lane.mode]}"
+    how = _MOVED_FIRST if view.lane.moves_first else _HOW_ROTATED[view.lane.mode]
+    note = f"NodeClaim {view.lane.anchor} was rotated. {how}"
     event = event_about(view.pool, name, Reason.ROTATION_COMPLETED, note, view.now, SUCCESS)
     return replace(event, durations=phase_durations(view.lane, view.now))
 

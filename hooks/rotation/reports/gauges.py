@@ -94,6 +94,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         ),
         canary=canary_of(pool) is not None,
         halt=halt_of(pool, policy),
+        returns=pool.returns.moves,
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
         ahead=ahead,

@@ -35,6 +35,8 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         yield HeldBy(
             "healthUnknown", f"the hook server reports {pool.health_unknown.message[:500]!r}"
         )
+    if pool.move_problem:
+        yield HeldBy("moveNotPermitted", f"the hook server reports {pool.move_problem[:500]!r}")
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
         pool = replace(pool, failures=None)

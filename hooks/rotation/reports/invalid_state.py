@@ -82,6 +82,7 @@ def _invalid_claim_annotations(claim: Claim) -> Iterator[tuple[str, str]]:
         (names.STARTED_AT, claim.started_at),
         (names.FAILED_AT, claim.failed_at),
         (names.RETRY_COUNT, claim.retry_count),
+        (names.MOVE, claim.move),
     )
     for key, value in values:
         if isinstance(value, Malformed):

@@ -10,20 +10,20 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
-from hooks import names
 from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.move_checks import has_failed_before
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.movable import runs_rotations
 from hooks.rotation.selection.search import CapacityBlocker, Ignore, Selection
 
 SearchFunction: TypeAlias = Callable[[Ignore], Selection]
 
 _MAX_TRIED: Final = 6
 _MAX_TRIED_PER_TYPE: Final = 2
-_OWN_APPS: Final = frozenset({*names.METACONTROLLER_APP_NAMES, "noderotation"})
 
 
 class _Stakes(NamedTuple):
@@ -89,6 +89,7 @@ def _safer_canary(
         return None
     situation = first.situation
     tried = {first.claim.name}
+    first_is_retry = has_failed_before(first)
 
     def is_in_last_window(claim: Claim) -> bool:
         return situation.timetable.windows_left(claim, situation.now) <= 1
@@ -102,7 +103,7 @@ def _safer_canary(
     with suppress(ReadError):
         while lowest > _NOTHING and len(tried) < _MAX_TRIED:
             other = search(should_skip)
-            if other.claim is None or other.last_chance:
+            if other.claim is None or other.last_chance or other.is_retry > first_is_retry:
                 break
             tried.add(other.claim.name)
             stakes = _stakes_of(candidate_of(other.claim))
@@ -124,6 +125,5 @@ def _stakes_of(candidate: Candidate) -> _Stakes | None:
         here = [pod for pod in pods if belongs_to(pod, workload)]
         if len(here) >= workload.ready:
             workloads_down += 1
-            app = here[0].labels.get(names.APP_NAME_LABEL, workload.name)
-            stops_rotations |= app in _OWN_APPS
+            stops_rotations |= runs_rotations(here[0])
     return _Stakes(stops_rotations, workloads_down)

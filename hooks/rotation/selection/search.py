@@ -7,12 +7,13 @@ NodeClaim is on its last chance.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TypeAlias
 
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.move_checks import has_failed_before
 from hooks.rotation.checks.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
@@ -26,6 +27,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.retries import is_in_last_window
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
@@ -50,6 +52,8 @@ class Selection:
     workloads: frozenset[str] = frozenset()
     last_chance: bool = False
     """Whether the NodeClaim was selected although its drain may harm a workload."""
+    is_retry: bool = False
+    """Whether a move of the NodeClaim's node, or of one of its workloads, has gone back before."""
     blocked: tuple[tuple[Claim, StartBlocker], ...] = ()
     """The NodeClaims that were skipped for a reason that users should see, each with that reason."""
     partial: bool = False
@@ -88,20 +92,35 @@ class Search(ABC):
 
         No lane is kept idle for a NodeClaim that is named in ``unhurried`` and waits for another lane.
         """
-        pool = self._situation.pool
-        found = Selection()
         blocked: list[tuple[Claim, StartBlocker]] = []
         workloads: dict[str, frozenset[str]] = {}
+        found = self._first_choice(self._rotatable(queue, ignore, unhurried, blocked, workloads))
+        pressed = self._first_on_last_chance(blocked, workloads, found.claim) if blocked else None
+        if pressed is not None and (forced := self._force(pressed)) is not None:
+            found = replace(found, claim=pressed, workloads=forced.workloads, last_chance=True)
+            blocked = [each for each in blocked if each[0] is not pressed]
+        return replace(found, blocked=tuple(blocked), awaited=self._awaited) if workloads else found
+
+    def _rotatable(
+        self,
+        queue: Iterable[Claim],
+        ignore: Ignore,
+        unhurried: Container[str],
+        blocked: list[tuple[Claim, StartBlocker]],
+        workloads: dict[str, frozenset[str]],
+    ) -> Iterator[Selection]:
+        """Yield the NodeClaims that pass the checks, and add the others to ``blocked`` and ``workloads``."""
+        pool = self._situation.pool
         for claim in with_reserves(self._situation, queue, blocked):
             if ignore(claim):
                 continue
             if (examined := self._examine(claim)) is None:
-                found = Selection(partial=True)
-                break
+                yield Selection(partial=True)
+                return
             result, blocker = examined
             if blocker is None:
-                found = Selection(claim, result.workloads)
-                break
+                yield Selection(claim, result.workloads, is_retry=self._is_retry(claim, result))
+                continue
             if blocker.reason is Reason.NO_CANDIDATE:
                 continue
             blocked.append((claim, blocker))
@@ -110,12 +129,25 @@ class Search(ABC):
                 self._reserve(claim, result.workloads, unhurried=claim.name in unhurried)
             elif blocker.reason is Reason.AWAITING_REPLACEMENT and (pool.static or pool.limits):
                 # The unscheduled Pod would take the next node's replacement, and the NodePool cannot grow.
-                break
-        pressed = self._first_on_last_chance(blocked, workloads, found.claim) if blocked else None
-        if pressed is not None and (forced := self._force(pressed)) is not None:
-            found = replace(found, claim=pressed, workloads=forced.workloads, last_chance=True)
-            blocked = [each for each in blocked if each[0] is not pressed]
-        return replace(found, blocked=tuple(blocked), awaited=self._awaited) if workloads else found
+                return
+
+    def _first_choice(self, rotatable: Iterator[Selection]) -> Selection:
+        """Return the first NodeClaim. One whose move has failed before goes last, unless it cannot wait."""
+        first = next(rotatable, Selection())
+        if first.claim is None or not first.is_retry:
+            return first
+        other = next((each for each in rotatable if not each.is_retry), Selection())
+        if other.claim is None:
+            return first
+        timetable = self._situation.timetable
+        now = self._situation.now
+        is_pressed = is_in_last_window(timetable, first.claim, now)
+        return first if is_pressed and not is_in_last_window(timetable, other.claim, now) else other
+
+    def _is_retry(self, claim: Claim, result: NodeCheckResult) -> bool:
+        if not self._situation.policy.move_first:
+            return False
+        return has_failed_before(self.candidate(claim).knowing(result.workloads, result.size))
 
     @abstractmethod
     def _examine(self, claim: Claim) -> Examined | None:

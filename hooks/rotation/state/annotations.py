@@ -32,10 +32,16 @@ ATTEMPT_KEYS: Final = (
     names.LARGER_NODE,
     names.SPREAD_RELAXED,
     names.PRE_PULL,
+    names.MOVE,
     names.FAILURE_CAUSE,
 )
 """The annotations of a NodeClaim that are removed when an attempt ends."""
-_DELETE_DECISION_KEYS: Final = (names.ACTIVE_ROTATION_STATE, names.DRAINING_AT, names.SURGE_WAIT)
+_DELETE_DECISION_KEYS: Final = (
+    names.ACTIVE_ROTATION_STATE,
+    names.DRAINING_AT,
+    names.SURGE_WAIT,
+    names.MOVES_FIRST,
+)
 
 
 def record_rotation_start(lane: Lane, claim: Claim, mode: Mode, now: datetime) -> Changes:

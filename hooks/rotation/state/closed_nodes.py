@@ -24,13 +24,18 @@ def close_change(node: Node, now: datetime, *, protect: bool = True) -> NodeChan
     return _closing(now, protection)
 
 
-def close_faulty_change(node: Node, now: datetime) -> NodeChange | None:
-    """Return the changes that close the Node without protecting it, or None if it is closed already."""
-    return _closing(now, {}) if closed_since(node) is None else None
+def close_faulty_change(node: Node, now: datetime, move: str = "") -> NodeChange | None:
+    """Return the changes that close the Node without protecting it, or None if it is closed already.
+
+    ``move`` names the NodeClaim whose move closes the Node, if a move does.
+    """
+    if closed_since(node) is not None:
+        return None
+    return _closing(now, {names.CLOSED_FOR: move} if move else {})
 
 
-def _closing(now: datetime, protection: dict[str, str | None]) -> NodeChange:
-    annotations = {names.CLOSED_AT: format_timestamp(now), **protection}
+def _closing(now: datetime, others: dict[str, str | None]) -> NodeChange:
+    annotations = {names.CLOSED_AT: format_timestamp(now), **others}
     return NodeChange(annotations, {names.CLOSED: names.TRUE}, closed=True)
 
 
@@ -39,6 +44,8 @@ def reopen_change(node: Node) -> NodeChange | None:
     if not node.closed:
         return None
     annotations = {names.CLOSED_AT: None, **_protection(node, wanted=False)}
+    if node.closed_for is not None:
+        annotations[names.CLOSED_FOR] = None
     return NodeChange(annotations, {names.CLOSED: None}, closed=False)
 
 

@@ -113,17 +113,17 @@ def _exclusion_to_restore(node: Node) -> str | None:
     return previous or None
 
 
-def unprotect_change(node: Node) -> NodeChange | None:
+def unprotect_change(node: Node, *, keep: bool = False) -> NodeChange | None:
     """Return the changes that remove noderotation's annotations, labels and cordon from a Node.
 
-    Return None if there is nothing to remove.
+    With ``keep``, ``do-not-disrupt`` and ``surge-for`` stay. Return None if there is nothing to remove.
     """
     if not node.marked:
         return None
     annotations: dict[str, str | None] = {}
-    if node.surge_for is not None:
+    if node.surge_for is not None and not keep:
         annotations[names.SURGE_FOR] = None
-    annotations |= do_not_disrupt_change(node, wanted=False)
+    annotations |= {} if keep else do_not_disrupt_change(node, wanted=False)
     if node.cordoned_by_us:
         annotations[names.CORDONED] = None
     if node.deregistered_at is not None:
@@ -131,10 +131,12 @@ def unprotect_change(node: Node) -> NodeChange | None:
     labels: dict[str, str | None] = {}
     if node.excluded_by_us:
         labels[names.EXCLUDE_FROM_LOAD_BALANCERS] = _exclusion_to_restore(node)
-    if node.surge_for_label is not None:
+    if node.surge_for_label is not None and not keep:
         labels[names.SURGE_FOR] = None
     if node.avoided is not None:
         labels[names.AVOID] = None
+    if not annotations and not labels:
+        return None
     uncordon = node.cordoned_by_us and node.unschedulable
     return NodeChange(annotations, labels, unschedulable=False if uncordon else None)
 

@@ -10,6 +10,7 @@ from datetime import datetime
 from hooks.rotation.health.recovery import time_to_recover
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.images import PullRecord
+from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.records import (
@@ -33,7 +34,9 @@ def to_annotation(
     | Shortages
     | DriftProbe
     | PullRecord
-    | HealthUnknown,
+    | HealthUnknown
+    | MoveState
+    | Returns,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))

@@ -86,8 +86,18 @@ def workloads_of(pods: Iterable[Pod], budgets: Sequence[Budget]) -> frozenset[st
                 f"{pod.namespace}/budget/{b.name}" for b in budgets if pdb_selects_pod(b, pod)
             }
             workloads |= {_controller(pod)} if pod.controller_kind else set()
-            workloads |= {f"{pod.namespace}/group/{labels}" for labels in group_labels(pod)}
+            workloads |= {_group(pod, labels) for labels in group_labels(pod)}
     return frozenset(map(_short_hash, workloads))
+
+
+def workload_key(pod: Pod) -> str:
+    """Return the hash in :func:`workloads_of` of the Pod's group, or else that of its controller."""
+    group = next(group_labels(pod), None)
+    return _short_hash(_controller(pod) if group is None else _group(pod, group))
+
+
+def _group(pod: Pod, labels: tuple[tuple[str, str], ...]) -> str:
+    return f"{pod.namespace}/group/{labels}"
 
 
 def _short_hash(name: str) -> str:

@@ -61,7 +61,8 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 
 def delete(rotation: GovernedRotation) -> Decision:
     """Delete the old NodeClaim and the placeholder Pod, because the new node is ready."""
-    if until := end_of_head_start(rotation.governed.situation):
+    until = end_of_head_start(rotation.governed.situation) if rotation.claim.move is None else None
+    if until:
         waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)
         return replace(waiting, resync_after=delay_until_next_sync(rotation.now, until))
     # The decision omits the placeholder Pod, so the Pod is deleted now and not at the end of the drain.
@@ -131,11 +132,14 @@ def resume_delete(rotation: GovernedRotation) -> Decision:
 
 def _warn_and_delete(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the deletions of the old NodeClaim and the placeholder, after Warnings about their harm."""
-    warnings = (*skipped_wait_events(rotation), *_hazard_warnings(rotation))
-    return (*warnings, rotation.deletion(), *_free_successor(rotation))
+    # A move has already taken the Pods from behind the load balancers.
+    skipped = skipped_wait_events(rotation) if rotation.claim.move is None else ()
+    warnings = (*skipped, *_hazard_warnings(rotation))
+    return (*warnings, rotation.deletion(), *free_successor(rotation))
 
 
-def _free_successor(rotation: GovernedRotation) -> tuple[Write, ...]:
+def free_successor(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the deletion of the placeholder Pod, whose capacity the evicted Pods are about to need."""
     # Metacontroller may delete the Pod only after the first evictions. If an evicted Pod's replacement
     # preempts the placeholder at that moment, kube-scheduler can leave the replacement pending.
     pod = rotation.view.pod
@@ -180,6 +184,11 @@ def step_back(rotation: GovernedRotation) -> Decision:
 
     This resets the old NodeClaim's ``state`` annotation from ``draining`` to ``pending``.
     """
+    if rotation.claim.move is not None:
+        # The move continues, and ends in its own way if the refusal lasts.
+        resumed = rotation.view.stop(rotation.delete_refusal or Reason.STATE_CHANGED)
+        patch = rotation.patch({names.STATE: ClaimState.MOVING})
+        return replace(resumed, step=Step.STEP_BACK, writes=(patch,))
     # delete_guard has refused the deletion. The NodeClaim has not been deleted, so no Pod has been evicted
     # and the rotation can safely wait again.
     return Decision(

@@ -16,7 +16,7 @@ from hooks.rotation.model.durations import ZERO, format_go_duration
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.writes import EmitEvent, UndoRestarts
 from hooks.rotation.policy.governance import NOT_GOVERNED
 from hooks.rotation.reports import events
 from hooks.rotation.state.annotations import (
@@ -114,6 +114,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
     )
     needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
+    undo = () if claim.move is None else (UndoRestarts(claim.node_name, rotation.now),)
     if needs_cleanup and (view.kept_placeholder is not None or view.lane.delete_decided):
         # As in a rollback, the new node may be deleted only after a hook response has removed the
         # placeholder Pod.
@@ -129,7 +130,7 @@ def governance_lost(rotation: Rotation) -> Decision:
     has_leftovers = claim.started_at is not None or claim.surge_claim is not None
     # A NodeClaim that is `failed` from an earlier attempt keeps that state, so its retry delay still
     # applies.
-    in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
+    in_flight = claim.state in {ClaimState.PENDING, ClaimState.MOVING, ClaimState.DRAINING}
     needs_reset = in_flight or (claim.state is None and has_leftovers)
     end_attempt = rotation.patch(record_attempt_end(None, rotation.now)) if needs_reset else None
     reason = NOT_GOVERNED[view.governance.kind]
@@ -148,7 +149,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         Reason.GOVERNANCE_LOST,
         detail=reason.value,
         claim=claim.name,
-        writes=(rotation.claim_precondition(), *cleanup, *unprotect(view), *final_writes),
+        writes=(rotation.claim_precondition(), *undo, *cleanup, *unprotect(view), *final_writes),
         annotations=clear_rotation(rotation.lane),
         reports=(report,),
     )

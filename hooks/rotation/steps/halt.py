@@ -30,7 +30,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import Failures, Move, Workload
-from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted
@@ -40,7 +40,6 @@ _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
 _MAX_SECONDS_TO_OUTLAST: Final = 2 * 3600
-_MAX_YEARS_AHEAD: Final = 100
 
 
 class Evidence(StrEnum):
@@ -82,12 +81,8 @@ def _resume(view: View, failures: Failures, evidence: Evidence) -> Upkeep:
 
 def first_deadline(view: View) -> datetime | None:
     """Return when the NodePool's next node expires, or None if none does."""
-    ends = (deadline(claim) for claim in view.obs.claims if not claim.deleting)
-    first = min((end for end in ends if end is not None), default=None)
-    # A deadline that is centuries away is no concern, and cannot be stored.
-    if first is None or first.year > view.now.year + _MAX_YEARS_AHEAD:
-        return None
-    return first.replace(microsecond=0)
+    ends = (storable_deadline(claim, view.now) for claim in view.obs.claims if not claim.deleting)
+    return min((end for end in ends if end is not None), default=None)
 
 
 def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool:

@@ -39,7 +39,11 @@ def unprotect(view: View) -> tuple[UnprotectNode, ...]:
         nodes += [c.node_name for c in (claim, successor) if c is not None and c.node_name]
     if view.pod is not None and view.pod.node_name:
         nodes.append(view.pod.node_name)
-    return tuple(UnprotectNode(node, anchor) for node in dict.fromkeys(nodes))
+    returns = view.pool.returns
+    return tuple(
+        UnprotectNode(node, anchor, keep=returns.keeps(node, anchor) and not view.pool.deleting)
+        for node in dict.fromkeys(nodes)
+    )
 
 
 def protect(

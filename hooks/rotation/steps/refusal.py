@@ -28,10 +28,12 @@ from hooks.rotation.model.writes import (
     DeleteRotatedClaim,
     DeregisterNode,
     EmitEvent,
+    EvictPods,
     PatchClaim,
     ProtectNode,
     RefusedWrite,
     ReopenNode,
+    UndoRestarts,
     Write,
 )
 from hooks.rotation.reports.events import event_about, event_name, with_period
@@ -43,6 +45,8 @@ _ADVANCING_STEPS: Final = frozenset(
     {
         Step.AWAIT_SUCCESSOR,
         Step.DECIDE_DELETE,
+        Step.BEGIN_MOVE,
+        Step.MOVE_PODS,
         Step.DELETE,
         Step.DELETE_WITHOUT_SUCCESSOR,
         Step.RESUME_DELETE,
@@ -53,6 +57,8 @@ _ADVANCING_STEPS: Final = frozenset(
 """The steps whose writes must succeed for a rotation to continue."""
 _CONSEQUENCES: Final[Mapping[type, str]] = {
     CloseNode: "The Node stays open to new Pods.",
+    EvictPods: "The Pod stays on the node on which it has failed.",
+    UndoRestarts: "The Deployment keeps a second Pod, which may be unable to start.",
     ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
 }
 _LEFTOVERS: Final = (
@@ -70,9 +76,14 @@ def is_essential(decision: Decision, write: Write) -> bool:
     if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
         # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.
         return True
+    if decision.step is Step.GO_BACK:
+        # A return does as much as it is allowed to. Only without its record can it do nothing.
+        return isinstance(write, PatchClaim) and write.claim == decision.claim
     return (
         decision.step in _ADVANCING_STEPS
-        and isinstance(write, PatchClaim | ProtectNode | DeregisterNode | DeleteRotatedClaim)
+        and isinstance(
+            write, PatchClaim | ProtectNode | DeregisterNode | DeleteRotatedClaim | EvictPods
+        )
         and write.claim == decision.claim
     )
 
@@ -140,7 +151,8 @@ def _warning(obs: Observation, refusal: RefusedWrite) -> EmitEvent:
     )
     # This is how the API server words a denial by RBAC.
     if f'cannot {refusal.verb} resource "' in refusal.message:
-        advice = "Restore that permission in the ClusterRole noderotation-hooks."
+        role = names.EVICTION_ROLE if isinstance(refusal.write, EvictPods) else "noderotation-hooks"
+        advice = f"Restore that permission in the ClusterRole {role}."
     else:
         advice = (
             "Change the admission policy or webhook so that it allows this request from the "

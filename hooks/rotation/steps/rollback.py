@@ -56,6 +56,10 @@ _CANCELLATIONS: Final = {
         "The rotation was rolled back, because a NodePool annotation is invalid. See the"
         " NodePool's MalformedState Event"
     ),
+    Reason.MOVE_NOT_PERMITTED: (
+        "The rotation was rolled back, because noderotation may not move the Pods. See the NodePool's"
+        " MoveNotPermitted Event"
+    ),
     Reason.NO_LONGER_DUE: (
         "The rotation was rolled back, because the node no longer needs to be rotated for drift."
         " No action is needed"
@@ -103,13 +107,13 @@ def roll_back(rotation: GovernedRotation) -> Decision:
             " paused it for longer than surge.readyTimeout. The rotation will start again"
             " after the freeze"
         )
-        return _postpone_attempt(rotation, reason, text)
+        return postpone_attempt(rotation, reason, text)
     if reason in _CANCELLATIONS:
-        return _postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
+        return postpone_attempt(rotation, reason, _CANCELLATIONS[reason], needs_successor=False)
     cleanup = unused_node_deletions(rotation.view.obs, claim, rotation.policy)
     if rotation.failed_pull is not None and not rotation.aborted:
         text = _explain_failed_pull(rotation.failed_pull.detail)
-        return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
+        return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
     return _end_overdue_or_aborted(rotation, reason, cleanup)
 
 
@@ -120,20 +124,20 @@ def _end_overdue_or_aborted(
     claim = rotation.claim
     # A postponed attempt would start again at once, and cordon the primary's node over and over.
     if text := _explain_missing_failover(rotation):
-        return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
+        return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup)
     wait = _reason_to_wait(rotation) if claim.surge_claim and not rotation.aborted else None
     if wait is not None:
         text = f"{_POSTPONED}. {wait.detail}"
         # Only another rotation is sure to end soon. In the other cases the successor would stand idle.
         soon = wait.reason is Reason.WORKLOAD_BUSY
-        return _postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
+        return postpone_attempt(rotation, wait.reason, text, needs_successor=soon)
     if not rotation.aborted and claim.waited_attempt and claim.waited_attempt == claim.started_at:
-        return _postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
+        return postpone_attempt(rotation, Reason.WORKLOAD_BUSY, _POSTPONED)
     if rotation.aborted:
-        return _fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
+        return fail_attempt(rotation, Step.ROLL_BACK, reason, _ABORTS[reason], cleanup)
     cause = _cause_of_timeout(rotation)
     text = _explain_timeout(rotation, cause)
-    return _fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
+    return fail_attempt(rotation, Step.ROLL_BACK, reason, text, cleanup, cause=cause)
 
 
 def abort_fallback(rotation: GovernedRotation) -> Decision:
@@ -141,7 +145,7 @@ def abort_fallback(rotation: GovernedRotation) -> Decision:
     # The recorded failure delays the next attempt for the old NodeClaim, as a timeout does. Without that
     # delay, the next sync would start the same rotation again.
     reason = rotation.abort_reason
-    return _fail_attempt(rotation, Step.ABORT_FALLBACK, reason, _ABORTS[reason])
+    return fail_attempt(rotation, Step.ABORT_FALLBACK, reason, _ABORTS[reason])
 
 
 def retry(rotation: GovernedRotation) -> Decision:
@@ -192,7 +196,7 @@ def rest(rotation: GovernedRotation) -> Decision:
     )
 
 
-def _fail_attempt(
+def fail_attempt(
     rotation: GovernedRotation,
     step: Step,
     reason: Reason,
@@ -249,7 +253,7 @@ def _explain_failed_pull(detail: str) -> str:
     )
 
 
-def _postpone_attempt(
+def postpone_attempt(
     rotation: GovernedRotation, reason: Reason, text: str, *, needs_successor: bool = True
 ) -> Decision:
     """Return the changes that end the rotation attempt without counting the attempt as a failure.

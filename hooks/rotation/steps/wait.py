@@ -5,6 +5,7 @@ These steps apply only to rotations that provision the new node (the successor) 
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks import names
@@ -38,6 +39,7 @@ from hooks.rotation.reports.events import (
     spread_events,
     started_event,
 )
+from hooks.rotation.reports.move_events import surge_instead_event
 from hooks.rotation.reports.slow_surge import (
     explain_slow_surge,
     report_surge_wait,
@@ -52,6 +54,7 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.deregistration import advance_deregistration
+from hooks.rotation.steps.move_permissions import check_permissions
 from hooks.rotation.steps.placeholder import (
     desired_placeholder,
     larger_node_deadline,
@@ -187,6 +190,11 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
 
     A later sync performs the deletion.
     """
+    if rotation.will_move_pods:
+        # A permission may have been withdrawn since the last check. The next sync acts on the result.
+        checked = check_permissions(rotation.view, rotation.reader, rotation.host_name)
+        if checked:
+            return replace(rotation.view.stop(Reason.STATE_CHANGED), annotations=checked)
     started_at = rotation.started_at
     change = record_successor(rotation)
     # Reserve the workloads again, because Pods may have arrived between the start and the cordon.
@@ -206,6 +214,11 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     )
     if move is not None or names.MOVING in rotation.lane.leftovers:
         reserved[names.MOVING] = None if move is None else to_annotation(move)
+    if rotation.will_move_pods:
+        reserved[names.MOVES_FIRST] = names.TRUE
+    warnings: tuple[Write, ...] = ()
+    if rotation.policy.move_first and rotation.pool.move_problem:
+        warnings = (surge_instead_event(rotation, rotation.pool.move_problem),)
     start_events, lines = (
         _report_start(rotation, started_at) if started_at is not None else ((), ())
     )
@@ -213,7 +226,9 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         Step.DECIDE_DELETE,
         Reason.SURGE_READY,
         claim=rotation.claim.name,
-        writes=((rotation.patch(change),) if change else ()) + protect_successor(rotation),
+        writes=((rotation.patch(change),) if change else ())
+        + protect_successor(rotation)
+        + warnings,
         # The NodeClaim is deleted only once a sync request shows that this decision has been persisted.
         annotations=record_delete_decision(rotation.lane, started_at, rotation.now) | reserved,
         placeholder=rotation.view.kept_placeholder,

@@ -16,11 +16,11 @@ from hooks.rotation.checks.guards import (
     claim_guard,
     create_guard,
     delete_guard,
-    is_frozen,
     may_delete_without_successor,
     surge_ready,
 )
 from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
 from hooks.rotation.model.parsed import Malformed, ParsedTime
@@ -149,6 +149,9 @@ class Live:
         del namespace, deployment
         return False
 
+    def move_refusals(self, _node: str) -> MoveRefusals:
+        return MoveRefusals()
+
 
 READY = Live()
 
@@ -163,7 +166,7 @@ READY = Live()
 def test_a_freeze_holds_until_its_time_and_an_unreadable_one_for_good(
     freeze: ParsedTime, frozen: bool
 ) -> None:
-    assert is_frozen(replace(POOL, freeze=freeze), NOW) is frozen
+    assert replace(POOL, freeze=freeze).is_frozen(NOW) is frozen
 
 
 @pytest.mark.parametrize(("started", "overdue"), [

@@ -1,0 +1,73 @@
+"""Finds the Deployments that the graceful drain is restarting for a node's Pods, and builds their undoing.
+
+:mod:`hooks.drain.undo` decides what is changed. A rotation and the uninstall both send the patches.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+
+from hooks import names
+from hooks.cluster.parsing import parse_api_object
+from hooks.cluster.patches import patch_between, update_map
+from hooks.cluster.reader import if_allowed
+from hooks.cluster.resources import DEPLOYMENTS, REPLICASETS
+from hooks.cluster.responses import Json
+from hooks.cluster.verbs import Api
+from hooks.drain.undo import plan_undo
+from hooks.protocol.apps import parse_deployment, parse_replica_set
+from hooks.protocol.core import parse_pod_leniently
+from hooks.rotation.checks.budgets import deployment_name
+from hooks.rotation.model.pods import Pod
+
+
+@dataclass(frozen=True, slots=True)
+class Restart:
+    """A Deployment whose rollout was requested for the Pod ``pod_uid`` of ``replica_set``."""
+
+    deployment: Json
+    replica_set: Json
+    pod_uid: str
+
+    def undo_patch(self, deployment: Json, now: datetime) -> list[Json]:
+        """Return the JSON Patch that undoes the restart in ``deployment``, which may be a newer copy."""
+        parsed = parse_api_object(parse_deployment, "a Deployment", deployment)
+        if parsed.last_pod_uid != self.pod_uid:
+            return []
+        replica_set = parse_api_object(parse_replica_set, "a ReplicaSet", self.replica_set)
+        undo = plan_undo(parsed, replica_set, now)
+        wanted = deepcopy(deployment)
+        update_map(wanted, ["metadata", "annotations"], undo.annotations)
+        if undo.restores_template:
+            original = self.replica_set["spec"]["template"]["metadata"].get("annotations")
+            update_map(wanted, ["spec", "template", "metadata"], {"annotations": original or None})
+        return patch_between(deployment, wanted)
+
+
+def find_restarts(api: Api, node: str) -> Iterator[Restart]:
+    """Yield each restart that was requested for a Pod that still runs on the Node."""
+    deployments: dict[tuple[str, str], list[Pod]] = {}
+    for obj in api.list_pods_on(node):
+        pod = parse_api_object(parse_pod_leniently, f"a Pod on Node {node}", obj)
+        if not pod.deleting and (name := deployment_name(pod)):
+            deployments.setdefault((pod.namespace, name), []).append(pod)
+    for (namespace, name), pods in deployments.items():
+        if restart := if_allowed(partial(_restart_of, api, namespace, name, pods)):
+            yield restart
+
+
+def _restart_of(api: Api, namespace: str, name: str, pods: list[Pod]) -> Restart | None:
+    deployment = api.get_one(DEPLOYMENTS, name, namespace)
+    if deployment is None:
+        return None
+    uid = (deployment["metadata"].get("annotations") or {}).get(names.DRAIN_LAST_POD_UID)
+    for pod in pods:
+        if pod.uid == uid and (
+            replica_set := api.get_one(REPLICASETS, pod.controller_name, namespace)
+        ):
+            return Restart(deployment, replica_set, pod.uid)
+    return None

@@ -1,0 +1,95 @@
+"""The start checks of the MoveFirst strategy: its permissions, and the waits after a move has gone back."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from hooks.rotation.checks.candidate import Candidate, PoolSituation
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import NEVER, format_timestamp
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.retries import (
+    is_in_last_window,
+    next_attempt_at,
+    returns_of_workloads,
+    window_ended_until,
+)
+from hooks.rotation.policy.schedule import deadline
+
+
+def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker if noderotation may not move Pods, and the node can still wait for a repair."""
+    problem = situation.pool.move_problem
+    if not situation.policy.move_first or not problem:
+        return None
+    at = claim.started_at if isinstance(claim.started_at, datetime) else situation.now
+    if is_in_last_window(situation.timetable, claim, at):
+        return None
+    return StartBlocker(Reason.MOVE_NOT_PERMITTED, detail=problem)
+
+
+def returns_have_not_ended_the_window(situation: PoolSituation) -> StartBlocker | None:
+    """Return a blocker for the rest of a window in which two moves in a row have gone back, else None."""
+    pool = situation.pool
+    if not situation.policy.move_first or not pool.returns.moves:
+        return None
+    until = window_ended_until(situation.timetable, pool)
+    if situation.now >= until:
+        return None
+    detail = (
+        "No further rotation starts in this maintenance window, because two moves in a row went back."
+        f" {pool.returns.moves[-1].cause} {_advice(situation)}"
+    )
+    return StartBlocker(Reason.REPEATED_RETURNS, until, detail)
+
+
+def node_may_be_tried_again(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker while the node waits for a later window after its move went back, else None."""
+    returns = situation.pool.returns.of_claim(claim.name) if situation.policy.move_first else ()
+    if not returns:
+        return None
+    return _wait_after(situation, claim, returns, "The move of this node's Pods went back")
+
+
+def workloads_may_be_tried_again(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker while a workload on the node waits for a later window after it failed in a move."""
+    what = "A workload on this node failed when it was moved off another node"
+    for returns in _returns_of_workloads(candidate):
+        if blocker := _wait_after(candidate.situation, candidate.claim, returns, what):
+            return blocker
+    return None
+
+
+def has_failed_before(candidate: Candidate) -> bool:
+    """Return whether a move of the node, or of one of its workloads, has gone back."""
+    own = candidate.situation.pool.returns.of_claim(candidate.claim.name)
+    return bool(own or _returns_of_workloads(candidate))
+
+
+def _returns_of_workloads(candidate: Candidate) -> list[list[Return]]:
+    if not candidate.situation.policy.move_first or not candidate.workloads:
+        return []
+    pools = (candidate.situation.pool, *candidate.reservations.other_pools)
+    return returns_of_workloads(pools, candidate.workloads)
+
+
+def _wait_after(
+    situation: PoolSituation, claim: Claim, returns: Sequence[Return], what: str
+) -> StartBlocker | None:
+    until = next_attempt_at(situation.timetable, claim, returns)
+    if situation.now >= until:
+        return None
+    opens = situation.timetable.calendar.first_open(until)
+    outlook = "No maintenance window is left for another attempt."
+    if opens < (deadline(claim) or NEVER):
+        outlook = f"The next attempt can start at {format_timestamp(opens)}."
+    cause = max(returns, key=lambda each: each.at).cause
+    detail = f"{what}. {cause} {outlook} {_advice(situation)}"
+    return StartBlocker(Reason.WAITING_AFTER_RETURN, until, detail)
+
+
+def _advice(situation: PoolSituation) -> str:
+    return f"Fix the cause. To try again sooner, run `noderotation resume {situation.pool.name}`"

@@ -1,0 +1,48 @@
+"""The rules by which Karpenter and the Eviction API refuse to evict a Pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime
+
+from hooks import names
+from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+
+
+def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
+    """Return a message if the Pod's ``do-not-disrupt`` annotation blocks eviction at ``now``, or else ""."""
+    # The value is "true", or a duration that counts from the Pod's start. A missing, invalid or expired
+    # annotation does not block.
+    text = pod.do_not_disrupt or ""
+    if text == names.TRUE:
+        return names.DO_NOT_DISRUPT
+    try:
+        duration = parse_duration(text)
+    except ValueError:
+        return ""
+    if duration <= ZERO:
+        return ""
+    if not isinstance(pod.started, datetime):
+        return f"{names.DO_NOT_DISRUPT} for {text} from the Pod's start"
+    until = add_clamped(pod.started, duration)
+    return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""
+
+
+def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:
+    """Return the PodDisruptionBudgets because of which the Eviction API refuses to evict the Pod now."""
+    if pod.phase == "Pending":
+        return []
+    matching = sorted(
+        (pdb for pdb in budgets if pdb_selects_pod(pdb, pod)), key=lambda pdb: pdb.name
+    )
+    if len(matching) > 1:
+        return matching
+    return [pdb for pdb in matching if refuses_eviction(pdb, pod)]
+
+
+def refuses_eviction(budget: Budget, pod: Pod) -> bool:
+    """Return whether the PodDisruptionBudget, which selects the running Pod, refuses its eviction now."""
+    ready = any(kind == "Ready" and status == "True" for kind, status, _ in pod.conditions)
+    evicts_unready = budget.always_evicts_unhealthy or budget.enough_healthy
+    return budget.allowed <= 0 and (ready or not evicts_unready)

@@ -1,0 +1,119 @@
+"""Decides which Pods a failed move sends back to the old node, and which Nodes are closed meanwhile.
+
+A Pod cannot be put on a node directly. Its eviction only makes the scheduler choose again, so the Nodes on
+which it would probably fail again are closed until the new Pod has been scheduled.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.health.recovery import is_newer
+from hooks.rotation.model.durations import SECOND
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.move.progress import Progress, seconds
+
+RETURN_TIME: Final = timedelta(minutes=5)
+"""How long the Pods of a failed workload have to get back, apart from the time that they take to stop."""
+MAX_CLOSED_NODES: Final = 20
+_MAX_TIME_TO_STOP: Final = timedelta(minutes=10)
+_SCHEDULER_DELAY: Final = timedelta(seconds=2)
+"""How long the scheduler gets to see the changed Nodes. It also tells a failed Pod from its replacement."""
+
+
+def with_failures(
+    workloads: Sequence[Progress], patience: timedelta, now: datetime
+) -> list[Progress]:
+    """Return the workloads, with the time of the failure recorded for each one that has become late."""
+    result = []
+    for each in workloads:
+        record = each.record
+        if record.failed_at is None and each.is_late(patience, now):
+            record = replace(record, failed_at=now.replace(microsecond=0))
+        result.append(replace(each, record=record))
+    return result
+
+
+def failed_pods(workload: Progress) -> list[Pod]:
+    """Return the failed workload's Pods that have a node, and that have not been sent back yet."""
+    failed_at = workload.record.failed_at
+    # If no Pod is missing, the old Pod still runs, and undoing the restart removes the new one.
+    if failed_at is None or not workload.missing:
+        return []
+    scheduled = (pod for pod in workload.failing if pod.node_name)
+    return [pod for pod in scheduled if not is_newer(pod, failed_at + SECOND)]
+
+
+def is_on_its_way_back(workload: Progress, now: datetime) -> bool:
+    """Return whether a failed workload still lacks Pods that have been scheduled anew, and has time left."""
+    record = workload.record
+    if record.failed_at is None:
+        return False
+    if now - record.failed_at > RETURN_TIME + min(seconds(record.grace), _MAX_TIME_TO_STOP):
+        return False
+    on_new_nodes = sum(bool(pod.node_name) for pod in workload.failing) - len(failed_pods(workload))
+    on_old_node = sum(not pod.ready for pod in workload.on_old_node)
+    return bool(failed_pods(workload)) or workload.missing > on_new_nodes + on_old_node
+
+
+def pods_to_send_back(workload: Progress, now: datetime) -> list[Pod]:
+    """Return the Pods to evict now, so that the scheduler can put their replacements on the old node."""
+    failed_at = workload.record.failed_at
+    if failed_at is None or now - failed_at < _SCHEDULER_DELAY:
+        return []
+    return failed_pods(workload) if is_on_its_way_back(workload, now) else []
+
+
+def nodes_to_close(
+    reader: Reader,
+    move: MoveState,
+    workloads: Sequence[Progress],
+    old: Claim,
+    claims: Iterable[Claim],
+    now: datetime,
+) -> tuple[str, ...]:
+    """Return the names of the Nodes that must take no Pod now. ``claims`` are the NodePool's NodeClaims."""
+    returning = [each for each in workloads if is_on_its_way_back(each, now)]
+    # The successor must stay empty in order to be deleted.
+    closed = [move.successor]
+    if not returning:
+        return tuple(closed)
+    # An evicted Pod no longer shows on which Node it has failed.
+    closed += move.closed
+    hosts = (pod.node_name for each in returning for pod in failed_pods(each))
+    closed += (name for name in hosts if _is_in_a_nodepool(reader, name))
+    if old.drifted:
+        # These nodes have the change that the old node lacks. The newest ones have the most room.
+        changed = (claim for claim in claims if not claim.drifted and not claim.deleting)
+        newest_first = sorted(changed, key=lambda claim: (claim.created, claim.name), reverse=True)
+        closed += (claim.node_name for claim in newest_first)
+    others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]
+    return tuple(others[:MAX_CLOSED_NODES])
+
+
+def _is_in_a_nodepool(reader: Reader, name: str) -> bool:
+    # Only the sync of its NodePool would reopen the Node after a crash.
+    node = reader.node(name)
+    return node is not None and names.NODEPOOL_LABEL in node.labels
+
+
+def is_return_over(move: MoveState, workloads: Sequence[Progress], now: datetime) -> bool:
+    """Return whether each replacement Pod is Ready or has been sent back, as far as that is possible."""
+    for each in workloads:
+        if each.is_restarted and now - (move.returned or now) <= RETURN_TIME:
+            return False
+        # A slower workload may still be starting, and gets its whole time.
+        if each.record.failed_at is None and each.missing:
+            return False
+        if is_on_its_way_back(each, now):
+            return False
+    # The Deployment controller takes a moment to remove the Pod of a restart that has been undone.
+    is_occupied = any(pod.node_name == move.successor for e in workloads for pod in e.failing)
+    return not is_occupied or now - (move.returned or now) > RETURN_TIME

@@ -1,0 +1,63 @@
+"""Confirms from the API server's current objects that a Pod may be evicted.
+
+Metacontroller's request can be stale, repeated or forged. A Pod is therefore evicted only if the NodePool
+records the decision, which only a hook response that Metacontroller has applied can put there.
+"""
+
+from __future__ import annotations
+
+from hooks.rotation.health.recovery import is_newer
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import EvictPods
+from hooks.rotation.move.movable import may_be_evicted
+from hooks.rotation.move.progress import is_working
+from hooks.rotation.state.workloads import workload_key
+
+
+def eviction_guard(write: EvictPods, pool: Pool | None, claim: Claim | None) -> Reason | None:
+    """Return why the rotation must not evict any Pod now, or None if it may."""
+    if pool is None or pool.deleting:
+        return Reason.POOL_GONE
+    lane = pool.lane_of(write.claim)
+    if not lane.is_rotating(write.claim, write.uid):
+        return Reason.ANCHOR_ELSEWHERE
+    if not lane.delete_decided or not lane.moves_first:
+        return Reason.DECISION_MISSING
+    if claim is None or claim.uid != write.uid or claim.deleting:
+        return Reason.CLAIM_GONE
+    # Any other record comes from a sync that has counted the Pods later, or that has ended the move.
+    if claim.state is not ClaimState.MOVING or claim.move != write.move:
+        return Reason.STATE_CHANGED
+    return _interruption(write, pool)
+
+
+def _interruption(write: EvictPods, pool: Pool) -> Reason | None:
+    if write.move.returned is not None:
+        # A return repairs what the move has broken, so neither a freeze nor an abort interrupts it.
+        return (
+            None if is_return_recorded(pool, write.claim, write.move) else Reason.DECISION_MISSING
+        )
+    if pool.is_frozen(write.now):
+        return Reason.FROZEN
+    return Reason.ABORTED if pool.lane_of(write.claim).abort == write.claim else None
+
+
+def is_return_recorded(pool: Pool, claim: str, move: MoveState) -> bool:
+    """Return whether the NodePool's ``returns`` annotation lists this move's return."""
+    return any(each.at == move.returned for each in pool.returns.of_claim(claim))
+
+
+def may_evict(write: EvictPods, old_node: str, uid: str, pod: Pod) -> bool:
+    """Return whether ``pod``, as it is now, is still the Pod with this UID that the move may evict."""
+    move = write.move
+    if pod.uid != uid or not may_be_evicted(pod, write.now):
+        return False
+    if move.returned is None:
+        return pod.node_name == old_node
+    failed = {each.key for each in move.workloads if each.failed_at is not None}
+    is_replacement = workload_key(pod) in failed and is_newer(pod, move.started)
+    return is_replacement and not is_working(pod, move, write.now)

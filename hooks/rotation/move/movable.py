@@ -1,0 +1,70 @@
+"""Decides which of a node's Pods noderotation evicts itself. Karpenter drains all others afterwards.
+
+A Pod is moved only if its replacement can be watched, and could be sent back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks import names
+from hooks.rotation.health.controllers import workload_of
+from hooks.rotation.health.recovery import changed_after, is_stable
+from hooks.rotation.model.eviction import do_not_disrupt_blocker, refuses_eviction
+from hooks.rotation.model.nodes import Taint
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.successor.pod_requests import pod_skip_reason
+from hooks.rotation.successor.taints import first_untolerated_taint
+
+_CORDON: Final = (Taint("node.kubernetes.io/unschedulable", "NoSchedule"),)
+_OWN_APPS: Final = frozenset({*names.METACONTROLLER_APP_NAMES, "noderotation"})
+
+
+def runs_rotations(pod: Pod) -> bool:
+    """Return whether the Pod belongs to Metacontroller or to noderotation."""
+    workload = workload_of(pod)
+    return workload is not None and pod.labels.get(names.APP_NAME_LABEL, workload.name) in _OWN_APPS
+
+
+def may_be_evicted(pod: Pod, now: datetime) -> bool:
+    """Return whether the Pod is of a kind that a move evicts, whatever its health."""
+    if pod.deleting or pod.unreadable or pod_skip_reason(pod) is not None:
+        return False
+    # Nothing would replace such a Pod, or the eviction would throw its work away.
+    if not pod.controller_kind or pod.runs_to_completion:
+        return False
+    # The replacement could be put on the old node again.
+    if pod.assigned_at_creation or first_untolerated_taint(pod, _CORDON) is None:
+        return False
+    # Karpenter honors this annotation, but the Eviction API does not.
+    if do_not_disrupt_blocker(pod, now):
+        return False
+    # If that Pod failed on the successor, nothing would be left to send the other Pods back.
+    return not runs_rotations(pod)
+
+
+def movable_pods(pods: Iterable[Pod], now: datetime) -> list[Pod]:
+    """Return the Pods whose replacements must become Ready, sorted by namespace and name."""
+    movable = (
+        pod for pod in pods if pod.ready and is_stable(pod, now) and may_be_evicted(pod, now)
+    )
+    return sorted(movable, key=lambda pod: pod.key)
+
+
+def hung_pods(pods: Iterable[Pod], budget: Budget, patience: timedelta, now: datetime) -> list[Pod]:
+    """Return the unready Pods that keep the PodDisruptionBudget closed, and that can be evicted themselves.
+
+    A Pod counts once it has been unready for ``patience``. Its replacement may be healthy, which lets the
+    other Pods of the PodDisruptionBudget leave.
+    """
+    if budget.allowed > 0 or budget.never_allows:
+        return []
+    hung = []
+    for pod in pods:
+        if pod.ready or changed_after(pod, now - patience) or not may_be_evicted(pod, now):
+            continue
+        if pdb_selects_pod(budget, pod) and not refuses_eviction(budget, pod):
+            hung.append(pod)
+    return sorted(hung, key=lambda pod: pod.key)

@@ -1,0 +1,132 @@
+"""Chooses the Pods that a move evicts next.
+
+A workload first loses one Pod. Once a replacement is Ready, a quarter of its Pods may be missing, as in a
+rolling update with default settings. While a move scouts, that one Pod is the only one of the whole node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.move.movable import hung_pods
+from hooks.rotation.move.progress import Progress
+
+_SHARE_THAT_MAY_BE_MISSING: Final = 4
+_SCOUT_PATIENCE: Final = timedelta(seconds=30)
+"""How long the best scout's eviction may be refused before the next workload is tried too."""
+_MAX_TURNS: Final = 20
+"""The most workloads whose Pods one sync evicts. Each eviction takes four API calls."""
+
+
+@dataclass(frozen=True, slots=True)
+class Turn:
+    """The workloads whose turn it is to lose up to ``count`` Pods together."""
+
+    workloads: Sequence[Progress]
+    count: int
+
+
+def has_scout_arrived(move: MoveState, workloads: Sequence[Progress]) -> bool:
+    """Return whether a moved Pod is Ready on the successor."""
+    return any(pod.node_name == move.successor for each in workloads for pod in each.working)
+
+
+def is_scouting(move: MoveState, workloads: Sequence[Progress]) -> bool:
+    """Return whether the move must still go one Pod at a time."""
+    return move.scouts and not has_scout_arrived(move, workloads)
+
+
+def is_scout_starting(move: MoveState, workloads: Sequence[Progress]) -> bool:
+    """Return whether the move waits for its scout, and the scout has been scheduled on the successor."""
+    awaited = (pod for each in workloads if each.outstanding for pod in each.failing)
+    return is_scouting(move, workloads) and any(pod.node_name == move.successor for pod in awaited)
+
+
+def next_turns(
+    move: MoveState, workloads: Sequence[Progress], patience: timedelta, now: datetime
+) -> list[Turn]:
+    """Return the workloads that may lose Pods now. ``patience`` is ``recoveryTimeout``."""
+    waiting = _without_early_critical_pods(workloads, patience, now)
+    if is_scouting(move, workloads):
+        return [] if any(each.outstanding for each in workloads) else _scouts(waiting, now)
+    groups: dict[str, list[Progress]] = {each.record.key: [] for each in waiting}
+    for each in workloads:
+        if each.record.key in groups:
+            groups[each.record.key].append(each)
+    turns = [Turn(members, _spare_pods(members)) for members in groups.values()]
+    return [turn for turn in turns if turn.count > 0]
+
+
+def _without_early_critical_pods(
+    workloads: Sequence[Progress], patience: timedelta, now: datetime
+) -> list[Progress]:
+    """Return the workloads that have Pods to move. The cluster's critical add-ons wait for all others."""
+    unfinished = [each for each in workloads if not each.is_done]
+    ordinary = [each for each in unfinished if not any(pod.critical for pod in each.to_move)]
+    if any(not each.is_refused_for(patience, now) for each in ordinary if each.record.left):
+        unfinished = ordinary
+    return [each for each in unfinished if each.to_move]
+
+
+def _scouts(waiting: Sequence[Progress], now: datetime) -> list[Turn]:
+    candidates = []
+    for each in waiting:
+        candidates.append(each)
+        if not each.is_refused_for(_SCOUT_PATIENCE, now):
+            break
+    return [Turn(candidates, 1)] if candidates else []
+
+
+def _spare_pods(members: Sequence[Progress]) -> int:
+    allowed = 1
+    if any(each.working for each in members):
+        allowed = max(sum(each.target for each in members) // _SHARE_THAT_MAY_BE_MISSING, 1)
+    return allowed - sum(each.outstanding for each in members)
+
+
+def most_urgent(turns: Sequence[Turn]) -> list[Turn]:
+    """Return as many turns as one sync has time for. Workloads whose evictions are refused come last."""
+
+    def asked_since(turn: Turn) -> datetime:
+        return max(each.record.since or NEVER for each in turn.workloads)
+
+    return sorted(turns, key=asked_since, reverse=True)[:_MAX_TURNS]
+
+
+def pods_to_evict(
+    reader: Reader, turn: Turn, kept: Container[str], patience: timedelta, now: datetime
+) -> list[Pod]:
+    """Return the Pods to try in a turn, in order. ``kept`` names the Pods that must stay for now."""
+    pods: list[Pod] = []
+    for each in turn.workloads:
+        # Asked again after its timeout, the webhook would give up the workload's only working Pod.
+        if each.is_restarted:
+            continue
+        unready = [pod for pod in each.on_old_node if not pod.ready]
+        for budget in budgets_of(reader, unready):
+            pods += hung_pods(unready, budget, patience, now)
+        pods += each.to_move
+    return [pod for pod in pods if pod.key not in kept]
+
+
+def records_after(
+    workloads: Sequence[Progress], turns: Sequence[Turn], now: datetime
+) -> tuple[MovingWorkload, ...]:
+    """Return the records to store. The wait for an eviction runs only during the workload's turn."""
+    in_turn = {each.record.workload.identity for turn in turns for each in turn.workloads}
+    records = []
+    for each in workloads:
+        since = each.record.since
+        if each.to_move and each.record.workload.identity in in_turn:
+            since = since or now.replace(microsecond=0)
+        elif not each.outstanding and not each.is_restarted:
+            since = None
+        records.append(replace(each.record, since=since))
+    return tuple(records)

@@ -1,0 +1,88 @@
+"""Builds the Events and messages of the MoveFirst strategy."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import Rotation, View
+from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.moves import MoveRefusals, MoveState
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.reports.events import (
+    FAILURE,
+    attempt_event,
+    event_about,
+    event_name,
+    with_period,
+)
+
+QUOTE_BEGINS: Final = ". The API server responded: "
+_MAX_QUOTE_LENGTH: Final = 400
+
+
+def move_started_event(rotation: Rotation, move: MoveState) -> EmitEvent:
+    """Return the Event that announces the first eviction."""
+    pods = "1 Pod" if move.total_pods == 1 else f"{move.total_pods} Pods"
+    note = (
+        f"The replacement Node {move.successor} is ready. noderotation is moving {pods} off Node"
+        f" {rotation.claim.node_name}, and keeps that Node until the new Pods are Ready."
+    )
+    if move.scouts:
+        note += " One Pod at a time is moved until one is Ready on the replacement Node."
+    return attempt_event(rotation.pool, rotation.claim, Reason.MOVE_STARTED, note, rotation.now)
+
+
+def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
+    """Return the Warning that a move goes back, with the cause and the time at which the node expires."""
+    claim = rotation.claim
+    expiry = deadline(claim)
+    advice = "Fix the cause."
+    if expiry is not None:
+        advice = f"Fix the cause before Karpenter expires the Node at {format_timestamp(expiry)}."
+    note = (
+        f"noderotation keeps Node {claim.node_name}, and sends the failed Pods back to it. {advice}"
+        f" {move.cause}"
+    )
+    event = attempt_event(rotation.pool, claim, Reason.MOVE_RETURNED, note, rotation.now)
+    return replace(event, outcome=FAILURE)
+
+
+def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:
+    """Return what the user must change so that Pods can be moved, or "" if the API server refuses nothing."""
+    if refusals.eviction:
+        return (
+            "The hook server may not evict Pods, which the strategy MoveFirst needs. Apply"
+            " manifests/move-first, or set moveFirst.enabled=true in the Helm release, to install the"
+            f" ClusterRole {names.EVICTION_ROLE}{QUOTE_BEGINS}{refusals.eviction[:_MAX_QUOTE_LENGTH]}"
+        )
+    if refusals.taint:
+        return (
+            f"The hook server may not set the taint {names.CLOSED} on a Node, which the strategy"
+            " MoveFirst needs in order to send a Pod back. Change the admission policy or webhook so"
+            f" that it allows this from the ServiceAccount {namespace}/noderotation-hooks"
+            f"{QUOTE_BEGINS}{refusals.taint[:_MAX_QUOTE_LENGTH]}"
+        )
+    return ""
+
+
+def not_permitted_event(view: View, problem: str) -> EmitEvent:
+    """Return the daily Warning about a NodePool whose Pods noderotation may not move."""
+    day = view.now.date().isoformat()
+    what = problem.partition(QUOTE_BEGINS)[0]
+    name = event_name(view.pool.uid, Reason.MOVE_NOT_PERMITTED, what, day)
+    note = f"Nodes are rotated only in their last window, as with Surge. {with_period(problem)}"
+    return event_about(view.pool, name, Reason.MOVE_NOT_PERMITTED, note, view.now)
+
+
+def surge_instead_event(rotation: Rotation, problem: str) -> EmitEvent:
+    """Return the Warning that a node is drained without a way back, because its last window has come."""
+    note = (
+        f"Node {rotation.claim.node_name} is in its last window, so it is rotated as with Surge, without"
+        f" a way back. {with_period(problem)}"
+    )
+    reason = Reason.MOVE_NOT_PERMITTED
+    return attempt_event(rotation.pool, rotation.claim, reason, note, rotation.now)

@@ -1,0 +1,115 @@
+"""The steps that end a move and keep the old node.
+
+As in a rollback, the end takes two syncs. The first withdraws the NodePool's decision to delete the old
+NodeClaim. Only once that is stored may the second delete an empty successor.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
+from hooks.rotation.context import GovernedRotation
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Step
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import UndoRestarts, Write
+from hooks.rotation.move_context import Ending, MovingRotation
+from hooks.rotation.state.annotations import (
+    clear_delete_decision,
+    clear_rotation,
+    record_attempt_end,
+)
+from hooks.rotation.state.records import to_annotation
+from hooks.rotation.steps.move import reopen_old_node
+from hooks.rotation.steps.protect import unprotect
+from hooks.rotation.steps.rollback import fail_attempt, postpone_attempt
+
+_NOT_FAILURES: Final = frozenset(
+    {
+        Reason.FROZEN,
+        Reason.HALTED,
+        Reason.MODE_CHANGED,
+        Reason.MOVE_NOT_PERMITTED,
+        Reason.NO_LONGER_DUE,
+    }
+)
+"""The reasons after which the node is tried again without a back-off."""
+_REASONS: Final = {reason.value: reason for reason in Reason}
+_MAX_QUOTE_LENGTH: Final = 64
+
+
+def stop_move(rotation: MovingRotation) -> Decision:
+    """Record why the move ends, so that no further Pod is evicted, and reopen the old node."""
+    reason, cause = rotation.ending or _ending_of(rotation)
+    ended = replace(rotation.move, ended=reason.value, cause=cause, awaited="")
+    withdrawal = withdraw_move(rotation)
+    record = rotation.patch({names.MOVE: to_annotation(ended)})
+    return replace(withdrawal, detail=reason.value, writes=(record, *withdrawal.writes))
+
+
+def withdraw_move(rotation: GovernedRotation) -> Decision:
+    """Reopen the old node, and withdraw the decision to delete it."""
+    return Decision(
+        Step.STOP_MOVE,
+        Reason.WITHDRAWING,
+        claim=rotation.claim.name,
+        writes=_undo(rotation),
+        annotations=clear_delete_decision(rotation.lane),
+        resync_after=SHORT_RESYNC_DELAY,
+    )
+
+
+def end_move(rotation: GovernedRotation) -> Decision:
+    """End the attempt of a move that has stopped or gone back. Healthy Pods stay where they are."""
+    claim = rotation.claim
+    pool = rotation.reader.pool(rotation.pool.name)
+    if pool is None or pool.lane_of(claim.name).delete_decided:
+        return rotation.view.stop(Reason.STATE_CHANGED)
+    reason, cause = _ending_of(rotation)
+    cleanup = unused_node_deletions(rotation.view.obs, claim, None)
+    text = f"noderotation stopped moving the Pods and keeps the old node, because {cause}"
+    if reason is Reason.MOVE_RETURNED:
+        ending = _end_return(rotation, cleanup)
+    elif reason in _NOT_FAILURES:
+        ending = postpone_attempt(rotation, reason, text, needs_successor=False)
+    else:
+        ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup)
+    return replace(ending, step=Step.END_MOVE, writes=(*_undo(rotation), *ending.writes))
+
+
+def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decision:
+    # The NodeClaim gets no back-off, because the NodePool's `returns` annotation decides when it is retried.
+    end_attempt = rotation.patch(record_attempt_end(None, rotation.now))
+    return Decision(
+        Step.END_MOVE,
+        Reason.MOVE_RETURNED,
+        claim=rotation.claim.name,
+        writes=(*cleanup, *unprotect(rotation.view), end_attempt),
+        annotations=clear_rotation(rotation.lane),
+    )
+
+
+def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:
+    restarts = UndoRestarts(rotation.claim.node_name, rotation.now)
+    return (rotation.claim_precondition(), *reopen_old_node(rotation), restarts)
+
+
+def _ending_of(rotation: GovernedRotation) -> Ending:
+    """Return the ending that the old NodeClaim records, or why its record cannot be used."""
+    move = rotation.claim.move
+    if isinstance(move, MoveState) and move.ended in _REASONS:
+        return Ending(_REASONS[move.ended], move.cause)
+    if isinstance(move, Malformed):
+        value = repr(move.text[:_MAX_QUOTE_LENGTH])
+        return Ending(
+            Reason.MALFORMED_STATE, f"the annotation {names.MOVE} had the invalid value {value}"
+        )
+    if rotation.aborted:
+        return Ending(rotation.abort_reason, rotation.abort_reason.traits.meaning)
+    return Ending(
+        Reason.MALFORMED_STATE, "an annotation that records the move was changed or removed"
+    )
