@@ -279,8 +279,8 @@ spec:
                     Specifies the order in which a node is replaced. Surge waits until the replacement is
                     ready, and then deletes the old node. MoveFirst also evicts the Pods before that deletion,
                     and keeps the old node if a new Pod does not become Ready. MoveFirst needs the ClusterRole
-                    noderotation-evictions. Recreate deletes the old node first, and is meant for NodePools
-                    that cannot have an extra node. The default is Surge.
+                    noderotation-hooks-move-first. Recreate deletes the old node first, and is meant for
+                    NodePools that cannot have an extra node. The default is Surge.
                   type: string
                   enum: [Surge, MoveFirst, Recreate]
                 surge:

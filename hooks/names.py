@@ -359,7 +359,7 @@ UNPROTECTED_NAMESPACES: Final = ("kube-system", NAMESPACE)
 DRAIN_CONFIG_MAP: Final = "noderotation-drain"
 EVICTION_SERVER: Final = "noderotation-eviction"
 """The name of the eviction webhook's Deployment, Service and ServiceAccount."""
-EVICTION_ROLE: Final = "noderotation-evictions"
+EVICTION_ROLE: Final = "noderotation-hooks-move-first"
 """The ClusterRole that lets the hook server evict Pods. Only the MoveFirst strategy needs it."""
 PROBE_POD: Final = "noderotation-doctor-probe"
 """The Pod name with which dry runs test evictions. No such Pod needs to exist."""

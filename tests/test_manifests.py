@@ -13,6 +13,7 @@ from tests.manifest_files import (
     ALL,
     HOOKS,
     MANIFESTS,
+    MOVE_FIRST,
     ROOT,
     SYSTEM,
     identity,
@@ -31,7 +32,7 @@ RIGHTS = {
     ("cluster", HOOKS, "karpenter.sh", "nodepools"): ["get", "list"],
     ("cluster", HOOKS, "karpenter.sh", "nodeclaims"): ["get", "list", "patch", "delete"],
     ("cluster", HOOKS, "", "nodes"): ["get", "list", "patch"],
-    ("cluster", HOOKS, "", "pods"): ["list"],
+    ("cluster", HOOKS, "", "pods"): ["get", "list"],
     ("cluster", HOOKS, "policy", "poddisruptionbudgets"): ["list"],
     ("cluster", HOOKS, "", "services"): ["list"],
     ("cluster", HOOKS, "discovery.k8s.io", "endpointslices"): ["list"],
@@ -145,6 +146,16 @@ def test_each_role_is_bound_to_the_hook_server_alone() -> None:
     } == {(None, "ClusterRole", HOOKS), (SYSTEM, "Role", HOOKS), ("default", "Role", EVENTS)}
 
 
+def test_the_overlay_for_move_first_only_lets_the_hook_server_evict_pods() -> None:
+    role, binding = MOVE_FIRST
+    assert rights([role]) == {("cluster", names.EVICTION_ROLE, "", "pods/eviction"): ["create"]}
+    assert (binding["kind"], binding["roleRef"]["name"]) == (
+        "ClusterRoleBinding",
+        names.EVICTION_ROLE,
+    )
+    assert binding["subjects"] == [{"kind": "ServiceAccount", "name": HOOKS, "namespace": SYSTEM}]
+
+
 @pytest.mark.parametrize(
     ("controller", "hook", "route"),
     [
@@ -238,7 +249,7 @@ def test_every_custom_resource_definition_is_brought_along() -> None:
 def test_no_kustomization_sets_a_namespace_for_all() -> None:
     # It would move the Events role out of `default`, where alone the API server takes these Events.
     folders = [path.parent for path in MANIFESTS.rglob("kustomization.yaml")]
-    assert len(folders) == 11
+    assert len(folders) == 12
     assert not [folder for folder in folders if "namespace" in kustomization(folder)]
 
 

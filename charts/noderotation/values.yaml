@@ -31,6 +31,11 @@ history:
 # `helm install`, because Helm cannot create a CRD and its objects in one step.
 policies: {}
 
+moveFirst:
+  # If true, the hook server may evict Pods, which a RotationPolicy with `strategy: MoveFirst` needs
+  # (docs/security.md). The chart also grants this permission if one of the `policies` above has that strategy.
+  enabled: false
+
 crd:
   # If true, the chart installs and upgrades noderotation's CRDs. `helm uninstall` does not delete the CRDs.
   install: true

@@ -125,7 +125,8 @@ rules:
     verbs: [get]
   # The hook server reads a Deployment before restarting it, and before a drain that depends on such a
   # restart. One patch starts the rollout, by setting the restartedAt and rolled-for annotations.
-  # Metacontroller removes the restarted-at annotation afterwards.
+  # Metacontroller removes the restarted-at annotation afterwards. Another patch undoes the restart if a move
+  # (strategy MoveFirst) stops or goes back.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get, patch]

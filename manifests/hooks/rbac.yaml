@@ -47,10 +47,11 @@ rules:
   # and whether an unused new node is empty. It lists the Pods of a workload to count the Ready ones, and the
   # Pods of a namespace to evaluate zone constraints between Pods. It also lists pending Pods before it
   # deletes a node that has no successor node, and placeholder Pods at startup. The rule is cluster-wide,
-  # because RBAC cannot restrict a list to a field selector.
+  # because RBAC cannot restrict a list to a field selector. With the strategy MoveFirst, the hook server gets
+  # each Pod immediately before evicting it. The permission to evict is in overlays/move-first.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list]
+    verbs: [get, list]
   # The hook server checks which PodDisruptionBudgets cover Pods on two nodes, and which allow no disruption.
   # Each list covers one namespace, but a Node can run Pods of any namespace.
   - apiGroups: [policy]
@@ -79,7 +80,8 @@ rules:
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [get]
-  # The hook server reads the desired replicas of a ReplicaSet that does not belong to a Deployment.
+  # The hook server reads the desired replicas of a ReplicaSet that does not belong to a Deployment. It also
+  # reads the earlier Pod template from a ReplicaSet, to undo a restart when a move goes back.
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get]

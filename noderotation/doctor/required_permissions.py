@@ -56,7 +56,7 @@ HOOK_SERVER: Final = (
     *_rule("get list", _KARPENTER, "nodepools"),
     *_rule("get list patch delete", _KARPENTER, "nodeclaims"),
     *_rule("get list patch", "", "nodes"),
-    *_rule("list", "", "pods"),
+    *_rule("get list", "", "pods"),
     *_rule("get delete", "", "pods", names.NAMESPACE),
     *_rule("list", "events.k8s.io", "events", names.NAMESPACE),
     *_rule("list", "policy", "poddisruptionbudgets"),

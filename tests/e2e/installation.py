@@ -25,7 +25,7 @@ from tests.e2e.credentials import CONTROLLER
 from tests.e2e.front import EVERYBODY, Front
 from tests.e2e.processes import Child, answers, free_ports
 from tests.e2e.programs import metacontroller
-from tests.manifest_files import OVERLAYS
+from tests.manifest_files import MOVE_FIRST, OVERLAYS
 from tests.scenarios.policies import policy
 
 HERE = Path(__file__).parent
@@ -66,6 +66,11 @@ class Installation:
         """Install more, an overlay's objects; from now on it is a part of the manifests."""
         self._plane.api.apply_objects(*more)
         self._added += more
+
+    def allow_evictions(self) -> None:
+        """Install the ClusterRole that the strategy MoveFirst needs, unless it is installed."""
+        if MOVE_FIRST[0] not in self._added:
+            self.add(*MOVE_FIRST)
 
     def manifests(self) -> list[Object]:
         """The shipped manifests, pointed to the hook server of these tests, and what was added."""

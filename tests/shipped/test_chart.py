@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
+from hooks import names
 from tests.manifest_files import EVICTION, HOOKS, SYSTEM
 from tests.shipped.shell import VERSION, Failed, Shell
 
@@ -39,6 +40,7 @@ def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str
     [
         ("", {}),
         ("monitoring", {"monitoring": ON}),
+        ("move-first", {"moveFirst": ON}),
         ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
         ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
     ],
@@ -62,6 +64,19 @@ def test_it_has_the_objects_of_the_manifests(
         (webhook,) = found["ValidatingWebhookConfiguration/graceful-drain"]["webhooks"]
         assert base64.b64decode(webhook["clientConfig"].pop("caBundle")).decode() == PEM
     assert found == expected
+
+
+@pytest.mark.parametrize(
+    ("strategy", "may_evict"),
+    [({}, False), ({"strategy": "Recreate"}, False), ({"strategy": "MoveFirst"}, True)],
+)
+def test_a_policy_with_move_first_brings_the_permission_to_evict(
+    shell: Shell, strategy: dict[str, str], may_evict: bool
+) -> None:
+    spec: dict[str, Any] = {"nodePoolSelector": {}, "maintenanceWindows": []}
+    # `helm upgrade --reuse-values` from an older release leaves moveFirst unset.
+    found = render(shell, {"moveFirst": None, "policies": {"a": spec | strategy, "b": spec}})
+    assert (f"ClusterRoleBinding/{names.EVICTION_ROLE}" in found) is may_evict
 
 
 def test_a_generated_certificate_is_installed_like_ones_own(shell: Shell) -> None:

@@ -15,6 +15,13 @@
     {{- $paths = append $paths "manifests/overlays/drain-flowschema" }}
   {{- end }}
 {{- end }}
+{{- $movesFirst := dig "enabled" false ($values.moveFirst | default dict) }}
+{{- range $values.policies }}
+  {{- $movesFirst = or $movesFirst (eq (toString .strategy) "MoveFirst") }}
+{{- end }}
+{{- if $movesFirst }}
+  {{- $paths = append $paths "manifests/overlays/move-first" }}
+{{- end }}
 {{- if $values.monitoring.enabled }}
   {{- $paths = append $paths "manifests/overlays/monitoring" }}
 {{- end }}

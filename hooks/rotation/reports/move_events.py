@@ -56,8 +56,9 @@ def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:
     if refusals.eviction:
         return (
             "The hook server may not evict Pods, which the strategy MoveFirst needs. Apply"
-            " manifests/move-first, or set moveFirst.enabled=true in the Helm release, to install the"
-            f" ClusterRole {names.EVICTION_ROLE}{QUOTE_BEGINS}{refusals.eviction[:_MAX_QUOTE_LENGTH]}"
+            " manifests/overlays/move-first, or set moveFirst.enabled=true in the Helm release, to install"
+            f" the ClusterRole {names.EVICTION_ROLE}"
+            f"{QUOTE_BEGINS}{refusals.eviction[:_MAX_QUOTE_LENGTH]}"
         )
     if refusals.taint:
         return (
