@@ -14,35 +14,38 @@ import click
 import structlog
 
 from simulator.cluster.objects import name_of
+from tests.support.known_failures import KnownFailure
 from tests.twin.clusters import Setup
 from tests.twin.drawing import draw_cluster, is_large
 from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
-from tests.twin.measures import ROTATED, missed_targets, outages
+from tests.twin.measures import ROTATED, explained_outages, missed_targets
 from tests.twin.playing import play
 from tests.twin.report import report
 from tests.twin.results import Result, read_results, result_of, sums
 from tests.twin.timeline import Drain, Timeline
+from tests.twin.variants import Variant
 
 _RESULTS = Path(__file__).parents[2] / "build" / "twin"
 _FEWEST_TO_COMPARE = 100
 """The sums over fewer clusters are mostly chance, so they are only printed."""
 
 
-def _judge(seed: int, *, exact: bool, story: bool) -> Result:
-    cluster = draw_cluster(seed)
+def _judge(variant: Variant, seed: int, *, exact: bool, story: bool) -> Result:
+    cluster = variant.applied_to(draw_cluster(seed))
     runs = {setup: play(cluster, setup, exact=exact) for setup in Setup}
     if story:
         stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
         click.echo("\n".join((str(cluster), *stories)))
-    return result_of(runs)
+    return result_of(runs, variant.name)
 
 
 def _story(run: Timeline) -> str:
-    """Return the run's Events, drains and outages in the order of their times."""
+    """Return the run's Events, moves, drains and outages in the order of their times."""
     lines = [
         (first.at, f"{first.obj['reason']}: {first.obj['message']}")
         for first, *_ in run.lives("Event")
     ]
+    lines += [(each.end, f"End of {each}") for each in run.moves]
     lines += [(each.at, f"{each}: {_cause_of(each)}") for each in run.drains]
     lines += [
         (
@@ -51,7 +54,7 @@ def _story(run: Timeline) -> str:
         )
         for each in run.stops
     ]
-    lines += [(start, f"  {app} is down for {end - start}") for app, (start, end) in outages(run)]
+    lines += [(each.period.start, f"  {each}") for each in explained_outages(run)]
     return "\n".join(
         f"{at:%a %d %H:%M:%S} {text}" for at, text in sorted(lines, key=lambda e: e[0])
     )
@@ -60,6 +63,7 @@ def _story(run: Timeline) -> str:
 def _cause_of(drain: Drain) -> str:
     causes = {
         "rotated": drain.rotated,
+        "deleted as an unused successor": drain.ours,
         "expired": drain.expired,
         "drifted": drain.drifted,
         "deleted by hand": drain.by_hand,
@@ -68,14 +72,14 @@ def _cause_of(drain: Drain) -> str:
 
 
 def _run(
-    judge: Callable[[int], Result], seeds: range, rotations: int, jobs: int | None
+    judge: Callable[[int], Result], seeds: range, rotations: int, jobs: int | None, variant: str
 ) -> list[Result]:
     """Return the results of the seeds, and save each result as soon as it is known."""
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     logging.disable()
     gc.set_threshold(200_000)
     _RESULTS.mkdir(parents=True, exist_ok=True)
-    path = _RESULTS / f"seeds-{seeds[0]}-{seeds[-1]}.jsonl"
+    path = _RESULTS / f"{variant or 'seeds'}-{seeds[0]}-{seeds[-1]}.jsonl"
     results: list[Result] = []
     # A large cluster that starts last would keep the other workers waiting for minutes.
     in_order = seeds if rotations else sorted(seeds, key=is_large, reverse=True)
@@ -91,11 +95,15 @@ def _run(
     return sorted(results, key=lambda result: result.seed)
 
 
+def _known_breach(result: Result) -> KnownFailure | None:
+    return KNOWN_BREACHES.get((result.variant, result.seed))
+
+
 def _problems(results: Sequence[Result]) -> list[str]:
     problems = [
         f"seed {result.seed}: {text}"
         for result in results
-        for text in unexpected(result.breaches, KNOWN_BREACHES.get(result.seed))
+        for text in unexpected(result.breaches, _known_breach(result))
     ]
     if len(results) >= _FEWEST_TO_COMPARE:
         problems += missed_targets(sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE))
@@ -107,6 +115,13 @@ def _problems(results: Sequence[Result]) -> list[str]:
 @click.option("--clusters", type=click.IntRange(1), default=128, show_default=True)
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
+@click.option("--move-first", is_flag=True, help="Force MoveFirst and the graceful drain.")
+@click.option(
+    "--reserve",
+    type=click.IntRange(0),
+    default=0,
+    help="Add so many days to noderotation's expireAfter, and rotate at a fixed ageThreshold.",
+)
 @click.option("--exact", is_flag=True, help="Delay no resync. A cluster then takes minutes.")
 @click.option("--story", is_flag=True, help="Print what happened in each cluster.")
 @click.option(
@@ -117,10 +132,12 @@ def _problems(results: Sequence[Result]) -> list[str]:
     help="Run nothing, and report the results in this file. A later file replaces a seed's result.",
 )
 def main(
+    *,
     first: int,
     clusters: int,
     rotations: int,
     jobs: int | None,
+    reserve: int,
     files: Sequence[Path],
     **flags: bool,
 ) -> None:
@@ -129,10 +146,11 @@ def main(
         results = read_results(files)
     else:
         seeds = range(first, first + (rotations or clusters))
-        results = _run(partial(_judge, **flags), seeds, rotations, jobs)
+        variant = Variant(flags.pop("move_first"), reserve)
+        results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, variant.name)
     click.echo("\n".join((*report(results), "")))
     for result in results:
-        if known := KNOWN_BREACHES.get(result.seed):
+        if known := _known_breach(result):
             click.echo(f"Known failure in seed {result.seed}: {known.cause}")
     problems = _problems(results)
     click.echo("\n".join(("", *problems, "FAILED" if problems else "passed")))

@@ -117,7 +117,13 @@ class Administrator:
         for fault in [fault for fault in self._unnoticed if fault.victims]:
             if fault.pool in self._alarming or fault.victims & self._workloads_with_alarms():
                 self._unnoticed.remove(fault)
-                self._after(fault.takes, fault.repair)
+                self._after(fault.takes, partial(self._repair, fault))
+
+    def _repair(self, fault: Fault) -> None:
+        fault.repair()
+        # After a return, the runbook says to run `noderotation resume`, which removes this annotation.
+        if RETURNS in annotations_of(self._api.get("NodePool", fault.pool)):
+            self._api.patch("NodePool", fault.pool, {"metadata": {"annotations": {RETURNS: None}}})
 
     def _delete_next_node(self) -> None:
         if self._stage.now() < self._next_deletion:

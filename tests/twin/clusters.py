@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import cached_property
+from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -60,6 +61,8 @@ class Cluster:
     """The fields of the policy's ``spec`` that do not have their default."""
     graceful_drain: bool = False
     protect_last_replica: bool = False
+    reserve: timedelta = timedelta(0)
+    """By how much ``expireAfter`` exceeds ``lifetime`` in the run with noderotation."""
     seed: int = 0
 
     @property
@@ -80,6 +83,12 @@ class Cluster:
     @property
     def end(self) -> datetime:
         return MONDAY + self.duration
+
+    @property
+    def longest_wait(self) -> timedelta:
+        """The longest time between the openings of two windows, apart from the exclusion."""
+        days = sorted(EVERY_DAY.index(day) for day in self.days)
+        return max(later - day for day, later in pairwise((*days, days[0] + 7))) * DAY
 
     @cached_property
     def windows(self) -> list[Period]:

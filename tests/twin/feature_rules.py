@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from simulator.cluster.controllers.conditions import is_true
 from simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
 from tests.twin.clusters import MINUTE
-from tests.twin.timeline import Timeline, is_serving, node_of
+from tests.twin.timeline import Drain, Move, Timeline, is_serving, node_of
 
 _EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 _TIMEOUT = 10 * MINUTE
@@ -19,10 +19,11 @@ def _is_taken_out(node: Obj | None) -> bool:
 
 
 def load_balancer_faults(run: Timeline) -> Iterator[str]:
-    """Yield each drain that did not wait, each Service that was cut off, and each label that was left."""
+    """Yield each drain or move that did not wait, each Service that was cut off, and each label left."""
     nodes, delay = {name_of(e[0].obj): e for e in run.lives("Node")}, run.cluster.deregistration
     excuses = " ".join((*run.messages("DeregistrationSkipped"), *run.messages("ForcefulFallback")))
-    for drain in (drain for drain in run.drains if drain.rotated and delay):
+    rotations: list[Drain | Move] = [drain for drain in run.drains if drain.rotated]
+    for drain in (*rotations, *run.moves) if delay else ():
         waited = all(
             _is_taken_out(nodes[drain.node].before(at)) for at in (drain.at - delay, drain.at)
         )
@@ -46,6 +47,7 @@ def lost_last_replicas(run: Timeline) -> Iterator[str]:
     if not run.cluster.protect_last_replica:
         return
     drains = {drain.node: drain for drain in run.drains}
+    causes = {uid_of(stop.pod): stop.by for stop in run.stops}
     serving: dict[str, set[str]] = {}
     for change in (change for change in run.changes if change.resource.kind == "Pod"):
         pod, app = change.obj, namespace_of(change.obj)
@@ -55,7 +57,7 @@ def lost_last_replicas(run: Timeline) -> Iterator[str]:
             continue
         was_last = ready == {uid_of(pod)}
         ready.discard(uid_of(pod))
-        drain = drains.get(node_of(pod))
+        drain = causes.get(uid_of(pod)) or drains.get(node_of(pod))
         if (
             was_last
             and drain

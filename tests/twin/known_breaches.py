@@ -10,13 +10,13 @@ from collections.abc import Mapping, Sequence
 
 from tests.support.known_failures import KnownFailure
 
-KNOWN_BREACHES: Mapping[int, KnownFailure] = {
-    127: KnownFailure(
+KNOWN_BREACHES: Mapping[tuple[str, int], KnownFailure] = {
+    ("", 127): KnownFailure(
         "A faulty new node is interrupted before it counts as faulty, so a second rotation follows.",
         "spread: a bad revision cost 2 nodes: ",
     ),
 }
-"""The only breach that each of these seeds may have."""
+"""The only breach that each of these clusters may have, by the variant's name and the seed."""
 
 
 def unexpected(breaches: Sequence[str], known: KnownFailure | None) -> list[str]:

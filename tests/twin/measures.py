@@ -4,30 +4,82 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from datetime import datetime
+from typing import NamedTuple
 
-from simulator.cluster.objects import namespace_of
+from typing_extensions import override
+
+from simulator.cluster.objects import Obj, is_terminating, namespace_of, uid_of
+from simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import DAY, HOUR, Period
-from tests.twin.timeline import NEEDS, Availability, Drain, Timeline
+from tests.twin.timeline import NEEDS, Availability, Cause, Drain, Timeline
 
 OUTAGE, BY_DAY, KILLED = "Seconds of outage", "Outages in working hours", "Killed Jobs"
 FORCED, REPLACED, EXPIRED = "Forced Pods", "Replaced nodes", "Expired nodes"
 ROTATED, BY_HAND = "Rotated nodes", "Nodes deleted by hand"
 BRIEF_OUTAGE = "Seconds in outages under an hour"
 EVICTIONS, NODE_HOURS = "Evictions", "Node-hours"
+RETURNS = "Moves that went back"
+OUTAGE_BY_CAUSE = {cause: f"Seconds in outages that began with {cause.value}" for cause in Cause}
+
+
+class Outage(NamedTuple):
+    """A period in which a workload that had been up had fewer Ready Pods than it needs."""
+
+    period: Period
+    pod: Obj
+    """The Pod whose loss began the outage."""
+    cause: Cause
+
+    @property
+    def app(self) -> str:
+        return namespace_of(self.pod)
+
+    @property
+    def seconds(self) -> float:
+        return (self.period.end - self.period.start).total_seconds()
+
+    @override
+    def __str__(self) -> str:
+        start, end = self.period
+        return f"{self.app} was down for {end - start} from {start:%a %d %b %H:%M}, after {self.cause.value}"
 
 
 def outages(run: Timeline) -> Iterator[tuple[str, Period]]:
-    """Yield each period in which a workload that had been up had fewer Ready Pods than it needs."""
+    """Yield the workload and the period of each outage."""
+    return ((outage.app, outage.period) for outage in explained_outages(run))
+
+
+def long_outages(run: Timeline) -> Iterator[Outage]:
+    """Yield each outage of over an hour."""
+    return (outage for outage in explained_outages(run) if outage.seconds > 3600)
+
+
+def explained_outages(run: Timeline) -> Iterator[Outage]:
+    """Yield each outage, with what began it."""
+    causes = {uid_of(stop.pod): stop.by.cause for stop in run.stops}
+    for first, end in _outages(run):
+        cause = Cause.CRASH
+        if first.type == "DELETED" or is_terminating(first.obj):
+            cause = causes.get(uid_of(first.obj), Cause.OTHER)
+        yield Outage(Period(first.at, end), first.obj, cause)
+
+
+def _outages(run: Timeline) -> Iterator[tuple[StoreEvent, datetime]]:
+    """Yield the change of a Pod that began each outage, and the time at which the outage ended."""
+    beginnings: dict[str, StoreEvent] = {}
     needs = {app: int(number) for app, number in run.declared(NEEDS).items()}
     availability = Availability()
     for change in run.changes:
         if change.resource.kind != "Pod" or (app := namespace_of(change.obj)) not in needs:
             continue
-        since = availability.note(change, needs[app])
-        if since is not None and since < change.at:
-            yield app, Period(since, change.at)
-    for app, since in availability.down_since.items():
-        yield app, Period(since, run.cluster.end)
+        availability.note(change, needs[app])
+        if app in availability.down_since:
+            beginnings.setdefault(app, change)
+        elif (first := beginnings.pop(app, None)) and first.at < change.at:
+            yield first, change.at
+    for first in beginnings.values():
+        yield first, run.cluster.end
 
 
 def touches_working_hours(period: Period) -> bool:
@@ -45,15 +97,19 @@ def _was_replaced(drain: Drain) -> bool:
 
 
 def measure(run: Timeline) -> Counter[str]:
-    down = [period for _, period in outages(run)]
-    seconds = [(end - start).total_seconds() for start, end in down]
+    down = list(explained_outages(run))
+    seconds = [outage.seconds for outage in down]
+    by_cause = {
+        name: round(sum(outage.seconds for outage in down if outage.cause is cause))
+        for cause, name in OUTAGE_BY_CAUSE.items()
+    }
     hours = sum((run.end_of(life) - life[0].at) / HOUR for life in run.lives("NodeClaim"))
     return Counter(
         {
             OUTAGE: round(sum(seconds)),
             # Faults that wait for an administrator dominate the sum of all outages.
             BRIEF_OUTAGE: round(sum(s for s in seconds if s < 3600)),
-            BY_DAY: sum(map(touches_working_hours, down)),
+            BY_DAY: sum(touches_working_hours(outage.period) for outage in down),
             KILLED: sum(stop.killed for stop in run.stops),
             FORCED: sum(stop.forced for stop in run.stops),
             EXPIRED: sum(drain.expired for drain in run.drains),
@@ -62,6 +118,8 @@ def measure(run: Timeline) -> Counter[str]:
             BY_HAND: sum(drain.by_hand for drain in run.drains),
             EVICTIONS: len(run.stops),
             NODE_HOURS: round(hours),
+            RETURNS: sum(move.returned is not None for move in run.moves),
+            **by_cause,
         }
     )
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from contextlib import ExitStack
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from urllib.parse import urlsplit
@@ -27,7 +29,7 @@ from tests.twin import tuned
 from tests.twin.administrator import Administrator
 from tests.twin.apps import App, annotated
 from tests.twin.clusters import HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Period, Setup, go
-from tests.twin.timeline import Timeline, time_of
+from tests.twin.timeline import Eviction, Timeline, time_of
 
 PACE = Pace(register=timedelta(seconds=52), pod_start=timedelta(seconds=15), spread=0)
 """A node is Ready a minute after its NodeClaim was created, and a Pod 15 seconds after it was scheduled."""
@@ -39,6 +41,9 @@ _AMPLE_WINDOWS = 5
 
 def play(cluster: Cluster, setup: Setup = Setup.NODEROTATION, *, exact: bool = False) -> Timeline:
     """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
+    if setup is Setup.NODEROTATION:
+        lifetime = cluster.lifetime + cluster.reserve
+        cluster = replace(cluster, lifetime=lifetime, reserve=timedelta(0))
     with _Stage(cluster) as stage, ExitStack() as stack:
         stage.cluster.clock.advance_to(MONDAY)
         for pool in cluster.pools:
@@ -55,13 +60,15 @@ def play(cluster: Cluster, setup: Setup = Setup.NODEROTATION, *, exact: bool = F
         while stage.now() < cluster.end:
             if not stage.cluster.step():
                 stage.cluster.jump(cluster.end, None if exact else stage.next_poll())
-        return Timeline(cluster, stage.cluster.store.events_after(0), stage.deleted)
+        changes = stage.cluster.store.events_after(0)
+        return Timeline(cluster, changes, stage.deleted, stage.evictions)
 
 
 class _Stage(DirectStage):
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(POOL, pace=PACE, seed=cluster.seed)
         self.deleted: set[str] = set()
+        self.evictions: list[Eviction] = []
         self._administrator = Administrator(self, cluster)
         self._windows, self._lifetime = cluster.windows, cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
@@ -76,10 +83,23 @@ class _Stage(DirectStage):
     @override
     def call_api(self, request: transport.Request) -> transport.Response:
         response = super().call_api(request)
-        _, found, claim = urlsplit(request.url).path.partition("/nodeclaims/")
+        url = urlsplit(request.url)
+        _, found, claim = url.path.partition("/nodeclaims/")
         if found and request.method == "DELETE" and response.status == 200:
             self.deleted.add(claim)
+        if url.path.endswith("/eviction") and "dryRun" not in url.query:
+            self._note_eviction(json.loads(request.payload or b""), response)
         return response
+
+    def _note_eviction(self, body: Object, response: transport.Response) -> None:
+        eviction = Eviction(
+            at=self.now(),
+            app=body["metadata"]["namespace"],
+            uid=body["deleteOptions"]["preconditions"]["uid"],
+            accepted=response.status == 201,
+            refused_by_pdb=b'"DisruptionBudget"' in response.body,
+        )
+        self.evictions.append(eviction)
 
     def install_graceful_drain(self, cluster: Cluster) -> WsgiServer:
         unused = {f"NODEROTATION_TLS_{which}_FILE": which for which in ("CERT", "KEY")}

@@ -17,7 +17,9 @@ from tests.twin.measures import (
     KILLED,
     NODE_HOURS,
     OUTAGE,
+    OUTAGE_BY_CAUSE,
     REPLACED,
+    RETURNS,
 )
 from tests.twin.results import Result, sums
 
@@ -40,9 +42,12 @@ def report(results: Sequence[Result]) -> Iterator[str]:
     for title, belongs in _GROUPS.items():
         if group := [each for each in results if belongs(each)]:
             yield from ("", f"## {title}", "", *_description(group))
-            yield from ("", *table(group), "")
+            yield from ("", *table(group), "", *causes_table(group), "")
             yield from _outliers(group)
             yield from _losers(group)
+    yield from ("", "## Outages of over an hour with noderotation", "")
+    for result in results:
+        yield from (f"seed {result.seed}: {outage}" for outage in result.long_outages)
 
 
 def table(results: Sequence[Result]) -> Iterator[str]:
@@ -60,6 +65,15 @@ def table(results: Sequence[Result]) -> Iterator[str]:
         yield _row(results, name, name)
 
 
+def causes_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table that divides the hours of outage by what began each outage."""
+    yield f"| Hours in outages that began with | {' | '.join(each.value for each in Setup)} |"
+    yield "|---" * 4 + "|"
+    for cause, name in OUTAGE_BY_CAUSE.items():
+        cells = (f"{sums(results, setup)[name] / 3600:,.1f}" for setup in Setup)
+        yield f"| {cause.value} | {' | '.join(cells)} |"
+
+
 def _row(results: Sequence[Result], title: str, name: str, unit: int = 1) -> str:
     cells = [title, f"{sums(results, _OURS)[name] / unit:,.0f}"]
     for opponent in _OPPONENTS:
@@ -71,6 +85,9 @@ def _row(results: Sequence[Result], title: str, name: str, unit: int = 1) -> str
 
 def _description(results: Sequence[Result]) -> Iterator[str]:
     yield f"Clusters: {len(results)}"
+    for variant in sorted({each.variant for each in results} - {""}):
+        yield f"Forced settings: {variant}"
+    yield f"{RETURNS}: {sums(results, _OURS)[RETURNS]}"
     for pools in sorted({each.pools for each in results}):
         alike = [each for each in results if each.pools == pools]
         nodes = [each.nodes for each in alike]

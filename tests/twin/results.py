@@ -5,14 +5,17 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from simulator.cluster.scheduling.resources import amounts_of
 from tests.twin.clusters import DAY, Setup
-from tests.twin.measures import harm_by_workload, measure
+from tests.twin.measures import Outage, harm_by_workload, long_outages, measure
+from tests.twin.move_rules import limit_of
 from tests.twin.timeline import Timeline, is_work, node_of
 from tests.twin.verdict import breaches
+
+_FORCED_BY_VARIANTS = {"strategy", "ageThreshold"}
 
 
 @dataclass(frozen=True)
@@ -33,6 +36,10 @@ class Result:
     """The value of each measure, by set-up."""
     harm: dict[str, dict[str, dict[str, int]]]
     """The measures that concern a single workload, by set-up and workload."""
+    variant: str = ""
+    """The name of the settings that were forced on the cluster."""
+    long_outages: list[str] = field(default_factory=list)
+    """One sentence for each outage of over an hour in the run with noderotation."""
 
     def value(self, setup: Setup, name: str) -> int:
         return self.measures[setup.value][name]
@@ -41,7 +48,8 @@ class Result:
         return json.dumps(asdict(self)) + "\n"
 
 
-def result_of(runs: Mapping[Setup, Timeline]) -> Result:
+def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
+    ours = runs[Setup.NODEROTATION]
     alone = runs[Setup.ALONE]
     cluster = alone.cluster
     grown = cluster.end - cluster.lifetime
@@ -58,12 +66,19 @@ def result_of(runs: Mapping[Setup, Timeline]) -> Result:
         requested_share=float(requested / allocatable),
         lifetime_days=cluster.lifetime // DAY,
         windows_a_week=len(cluster.days),
-        default_policy=not cluster.features,
+        default_policy=cluster.features.keys() <= _FORCED_BY_VARIANTS,
         graceful_drain=cluster.graceful_drain,
-        breaches=breaches(runs[Setup.NODEROTATION], alone),
+        breaches=breaches(ours, alone),
         measures={setup.value: dict(measure(run)) for setup, run in runs.items()},
         harm={setup.value: harm_by_workload(run) for setup, run in runs.items()},
+        variant=variant,
+        long_outages=[_describe(ours, outage) for outage in long_outages(ours)],
     )
+
+
+def _describe(run: Timeline, outage: Outage) -> str:
+    limit = limit_of(run, outage)
+    return f"{outage} (a known limit: {limit})" if limit else str(outage)
 
 
 def read_results(files: Iterable[Path]) -> list[Result]:

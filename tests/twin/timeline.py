@@ -8,11 +8,15 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from enum import Enum
 from functools import cached_property
+from itertools import groupby
 from operator import attrgetter
+from typing import NamedTuple
 
 from typing_extensions import override
 
+from hooks.names import MOVE, STATE
 from simulator.cluster.controllers.conditions import condition_of, is_true
 from simulator.cluster.controllers.images import listed
 from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
@@ -96,8 +100,8 @@ class Availability:
         self.down_since: dict[str, datetime] = {}
         self._serving: dict[str, set[str]] = defaultdict(set)
 
-    def note(self, change: StoreEvent, needs: int) -> datetime | None:
-        """Take in a change of a Pod. If it ends an outage, return when that outage began."""
+    def note(self, change: StoreEvent, needs: int) -> None:
+        """Take in a change of a Pod of a workload that needs so many Ready Pods."""
         app = namespace_of(change.obj)
         serving = self._serving[app]
         was_up = len(serving) >= needs
@@ -105,10 +109,9 @@ class Availability:
         if change.type != "DELETED" and is_serving(change.obj):
             serving.add(uid_of(change.obj))
         if len(serving) >= needs:
-            return self.down_since.pop(app, None)
-        if was_up:
+            self.down_since.pop(app, None)
+        elif was_up:
             self.down_since[app] = change.at
-        return None
 
 
 class Life(list[StoreEvent]):
@@ -123,6 +126,71 @@ class Life(list[StoreEvent]):
         return self[index - 1].obj if index and self[index - 1].type != "DELETED" else None
 
 
+class Cause(Enum):
+    """What has stopped a Pod, or has begun an outage."""
+
+    OUR_EVICTION = "noderotation's eviction"
+    OUR_DELETE = "noderotation's deletion of a node"
+    EXPIRY = "an expiry"
+    CRASH = "a Pod that crashed or hung"
+    OTHER = "something else"
+    """For example drift, consolidation, an interruption, a rollout or the administrator."""
+
+
+class Eviction(NamedTuple):
+    """One request of noderotation to evict a Pod, other than a dry run."""
+
+    at: datetime
+    app: str
+    uid: str
+    accepted: bool
+    refused_by_pdb: bool
+
+
+@dataclass(frozen=True)
+class Move:
+    """One attempt of noderotation to take the Pods off a node before it deletes the node."""
+
+    claim: Life
+    node: str
+    at: datetime
+    end: datetime
+    record: Obj
+    """The last value of the NodeClaim's ``move`` annotation."""
+    rotated: bool
+    """Whether the move ended with noderotation's deletion of the NodeClaim."""
+
+    @property
+    def pool(self) -> str:
+        return pool_of(self.claim[0].obj)
+
+    @property
+    def returned(self) -> datetime | None:
+        """When the move began to go back, if it did."""
+        stamp = self.record.get("returned")
+        return datetime.fromisoformat(stamp) if stamp else None
+
+    @property
+    def apps(self) -> set[str]:
+        return {each["workload"][0] for each in self.record.get("workloads", ())}
+
+    @property
+    def failed(self) -> set[str]:
+        """The workloads because of which the move went back."""
+        workloads = self.record.get("workloads", ())
+        return {each["workload"][0] for each in workloads if "failed_at" in each}
+
+    @property
+    def cause(self) -> Cause:
+        return Cause.OUR_EVICTION
+
+    @override
+    def __str__(self) -> str:
+        return (
+            f"the move of NodeClaim {name_of(self.claim[0].obj)} (begun {self.at:%a %d %b %H:%M})"
+        )
+
+
 @dataclass(frozen=True)
 class Drain:
     """The end of one node."""
@@ -132,8 +200,10 @@ class Drain:
     at: datetime
     gone: datetime
     deadline: datetime
+    ours: bool
+    """Whether noderotation deleted the NodeClaim."""
     rotated: bool
-    """Whether noderotation deleted the NodeClaim, other than as the unused successor of a rollback."""
+    """Whether noderotation deleted it other than as the unused successor of a rollback or of a move."""
 
     @property
     def pool(self) -> str:
@@ -155,6 +225,12 @@ class Drain:
     def by_hand(self) -> bool:
         return BY_HAND in annotations_of(self.claim[-1].obj)
 
+    @property
+    def cause(self) -> Cause:
+        if self.ours:
+            return Cause.OUR_DELETE
+        return Cause.EXPIRY if self.expired else Cause.OTHER
+
     @override
     def __str__(self) -> str:
         return f"NodeClaim {name_of(self.claim[0].obj)} (deleted {self.at:%a %d %b %H:%M})"
@@ -162,11 +238,11 @@ class Drain:
 
 @dataclass(frozen=True)
 class Stop:
-    """A Pod that a drain has stopped. ``pod`` is its last version before that."""
+    """A Pod that a drain or a move has stopped. ``pod`` is its last version before that."""
 
     pod: Obj
     at: datetime
-    drain: Drain
+    by: Drain | Move
     forced: bool
     """Whether the Pod was deleted in spite of its PDB or its ``do-not-disrupt``."""
     killed: bool
@@ -178,22 +254,30 @@ class Stop:
 
     @override
     def __str__(self) -> str:
-        return f"Pod {name_of(self.pod)} on {self.drain}"
+        return f"Pod {name_of(self.pod)} {'in' if isinstance(self.by, Move) else 'on'} {self.by}"
 
 
 class Timeline:
     """Every change in a cluster. ``deleted`` are the NodeClaims that noderotation has deleted."""
 
     def __init__(
-        self, cluster: Cluster, changes: Sequence[StoreEvent], deleted: Collection[str]
+        self,
+        cluster: Cluster,
+        changes: Sequence[StoreEvent],
+        deleted: Collection[str],
+        evictions: Sequence[Eviction],
     ) -> None:
         self.cluster, self.changes, self._deleted = cluster, changes, deleted
+        self.evictions = evictions
         self._lives: dict[str, dict[str, Life]] = defaultdict(lambda: defaultdict(Life))
         for change in changes:
             self._lives[change.resource.kind][uid_of(change.obj)].append(change)
 
     def lives(self, kind: str) -> Collection[Life]:
         return self._lives[kind].values()
+
+    def life_of(self, kind: str, uid: str) -> Life:
+        return self._lives[kind][uid]
 
     def before(self, kind: str, at: datetime, app: str | None = None) -> list[Obj]:
         """Return the objects of a kind as they were just before that time."""
@@ -240,22 +324,82 @@ class Timeline:
                 deleted.at,
                 self.end_of(life),
                 time_of(deleted.obj) + self.cluster.lifetime,
-                name_of(deleted.obj) in self._deleted and not self._was_unused(node),
+                ours=name_of(deleted.obj) in self._deleted,
+                rotated=name_of(deleted.obj) in self._deleted and not self._was_unused(deleted),
             )
             for life in self.lives("NodeClaim")
             if (deleted := life.first(is_terminating))
             if (node := deleted.obj.get("status", {}).get("nodeName"))
         ]
 
-    def _was_unused(self, node: str) -> bool:
-        pods = (life for life in self.lives("Pod") if is_work(life[0].obj))
-        return not any(node_of(life[-1].obj) == node for life in pods)
+    def _was_unused(self, deleted: StoreEvent) -> bool:
+        node = deleted.obj["status"]["nodeName"]
+        pods = [life for life in self.lives("Pod") if is_work(life[0].obj)]
+        pods = [life for life in pods if node_of(life[-1].obj) == node]
+        if not pods:
+            return True
+        # The successor of a move that went back has had Pods, but none of them still works there.
+        is_successor = any(move.record["successor"] == node for move in self.moves)
+        if not is_successor or STATE in annotations_of(deleted.obj):
+            return False
+        left = filter(None, (life.before(deleted.at) for life in pods))
+        return not any(map(is_serving, left))
+
+    @cached_property
+    def moves(self) -> list[Move]:
+        return [move for life in self.lives("NodeClaim") for move in self._moves_of(life)]
+
+    def _moves_of(self, life: Life) -> Iterator[Move]:
+        def is_moving(change: StoreEvent) -> bool:
+            is_alive = not is_terminating(change.obj)
+            return is_alive and annotations_of(change.obj).get(STATE) == "moving"
+
+        phases = [list(changes) for _, changes in groupby(life, is_moving)]
+        for phase, following in zip(phases, [*phases[1:], None], strict=True):
+            if not is_moving(phase[0]):
+                continue
+            claim = phase[-1].obj
+            end = self.cluster.end
+            rotated = False
+            if following is not None:
+                end = following[0].at
+                is_draining = annotations_of(following[0].obj).get(STATE) == "draining"
+                rotated = is_draining and name_of(claim) in self._deleted
+            record = json.loads(annotations_of(claim)[MOVE])
+            yield Move(life, claim["status"]["nodeName"], phase[0].at, end, record, rotated)
 
     @cached_property
     def stops(self) -> list[Stop]:
-        return list(self._stops())
+        moved = list(self._stops_by_moves())
+        evicted = {uid_of(stop.pod) for stop in moved}
+        drained = (stop for stop in self._stops_by_drains() if uid_of(stop.pod) not in evicted)
+        return [*moved, *drained]
 
-    def _stops(self) -> Iterator[Stop]:
+    def _stops_by_moves(self) -> Iterator[Stop]:
+        """Yield the Pods that noderotation has evicted, and those that the graceful drain replaced for it."""
+        for uid, eviction in {each.uid: each for each in self.evictions}.items():
+            life = self.life_of("Pod", uid)
+            index = next((n for n, each in enumerate(life) if is_terminating(each.obj)), None)
+            if index is None:
+                continue
+            pod, at = life[index - 1].obj, life[index].at
+            move = self._move_with(eviction)
+            # After a refusal, the Pod can outlive the move, or be stopped by the drain that follows it.
+            if not eviction.accepted and (eviction.refused_by_pdb or at >= move.end):
+                continue
+            killed = not is_service(pod) and is_serving(pod)
+            yield Stop(pod, at, move, forced=is_protected(pod, at), killed=killed)
+
+    def _move_with(self, eviction: Eviction) -> Move:
+        """Return the move for which a Pod was evicted. There is no eviction outside a move."""
+        node = node_of(self.life_of("Pod", eviction.uid)[-1].obj)
+        moves = [move for move in self.moves if move.at <= eviction.at <= move.end]
+        found = [move for move in moves if move.node == node]
+        found += [move for move in moves if eviction.app in move.failed]
+        assert found, f"noderotation evicted a Pod outside a move: {eviction}"
+        return found[0]
+
+    def _stops_by_drains(self) -> Iterator[Stop]:
         drains, grace = {drain.node: drain for drain in self.drains}, self.cluster.grace
         for life in self.lives("Pod"):
             deleted, drain = life.first(is_terminating), drains.get(node_of(life[-1].obj))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
-from itertools import pairwise
 
 from tests.scenarios.stage import Object
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MONDAY, Cluster
@@ -31,11 +30,9 @@ def _block(schedule: str, duration: timedelta) -> Object:
 
 def template_edits(cluster: Cluster) -> Iterator[datetime]:
     """Yield one time in each lifetime. A window opens between the first of them and the first expiry."""
-    days = sorted(EVERY_DAY.index(day) for day in cluster.days)
-    longest_wait = max(later - day for day, later in pairwise((*days, days[0] + 7))) * DAY
     first_node = MONDAY + min(arrival.after for arrival in cluster.arrivals)
-    moment = first_node + cluster.lifetime - longest_wait
+    moment = first_node + cluster.lifetime - cluster.longest_wait
     # An edit whose nodes would not yet have expired at the end would count against this set-up alone.
-    while moment + longest_wait < cluster.end:
+    while moment + cluster.longest_wait < cluster.end:
         yield moment
         moment += cluster.lifetime

@@ -17,9 +17,15 @@ from simulator.cluster.objects import (
 )
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
+from tests.twin.move_rules import (
+    long_outages_after_evictions,
+    needless_returns,
+    waits_after_returns,
+)
 from tests.twin.timeline import (
     LASTING,
     Drain,
+    Move,
     Stop,
     Timeline,
     breaks,
@@ -50,6 +56,8 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "timing": _untimely_rotations(ours),
         "balancer": load_balancer_faults(ours),
         "replica": lost_last_replicas(ours),
+        "evicted": long_outages_after_evictions(ours),
+        "returned": needless_returns(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
 
@@ -69,37 +77,45 @@ def _is_last_chance(run: Timeline, drain: Drain) -> bool:
 
 def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
     anyway = {stop.app for stop in alone.stops if stop.forced}
-    for stop in (stop for stop in ours.stops if stop.forced and stop.drain.rotated):
-        if stop.app not in anyway and not _was_lasting(ours, stop):
+    for stop in (stop for stop in ours.stops if stop.forced):
+        drain = stop.by
+        if isinstance(drain, Move):
+            yield f"{stop} was evicted in spite of its do-not-disrupt"
+            continue
+        if not drain.rotated:
+            continue
+        if stop.app not in anyway and not _was_lasting(ours, stop, drain):
             yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
         # The graceful drain can open a PDB, so a forced Pod is not always foreseen.
-        foreseen = ours.is_blocked(stop.pod, stop.drain.at) and not ours.cluster.graceful_drain
+        foreseen = ours.is_blocked(stop.pod, drain.at) and not ours.cluster.graceful_drain
         named = any(name_of(stop.pod) in each for each in ours.messages("LastChance"))
         # A Pod that is not Ready never blocks its own node, so it gets no Warning.
         if foreseen and is_serving(stop.pod) and not named:
             yield f"{stop} was forced, and no Warning named it"
 
 
-def _was_lasting(run: Timeline, stop: Stop) -> bool:
+def _was_lasting(run: Timeline, stop: Stop, drain: Drain) -> bool:
     if stop.app in run.declared(LASTING):
         return True
     if is_protected(stop.pod, stop.at):
-        return is_service(stop.pod) and is_protected(stop.pod, stop.drain.deadline)
+        return is_service(stop.pod) and is_protected(stop.pod, drain.deadline)
     (budget,) = run.before("PodDisruptionBudget", stop.at, stop.app)
     closed = datetime.fromisoformat(budget["status"]["conditions"][0]["lastTransitionTime"])
-    return stop.drain.at - closed >= 7 * DAY
+    return drain.at - closed >= 7 * DAY
 
 
 def _lost_volumes(run: Timeline) -> Iterator[str]:
     for stop in run.stops:
-        if stop.drain.rotated and _has_local_volume(stop.pod):
+        if stop.by.rotated and _has_local_volume(stop.pod):
             yield f"{stop} lost its local volume before the node's expiry"
 
 
 def _killed_jobs(run: Timeline) -> Iterator[str]:
     for stop in (stop for stop in run.stops if stop.killed):
-        drain = stop.drain
-        if drain.rotated and stop.forced:
+        drain = stop.by
+        if isinstance(drain, Move):
+            yield f"{stop} was killed, although a move leaves Jobs to Karpenter"
+        elif drain.rotated and stop.forced:
             yield f"the protected {stop} was killed"
         elif drain.rotated and not _is_last_chance(run, drain):
             yield f"{stop} was killed before the node's last window"
@@ -122,6 +138,8 @@ def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
             continue
         rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
         others = sum(window.start <= each.at <= window.end for each in rotations)
+        returns = (each for each in run.moves if each.returned and each.pool == drain.pool)
+        others += sum(window.start <= each.at <= window.end for each in returns)
         free = _time_without_obstacle(run, drain, window)
         if free > (others + 1) * _TURN:
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
@@ -138,7 +156,9 @@ def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timed
         # Closing the node would have kept a later Job away, so such a Job is no excuse.
         pods = [pod for pod in pods if is_service(pod) or time_of(pod) <= closable]
         short = _short_of_pods(run, at)
-        if not run.is_halted(at, drain.pool) and not any(
+        if run.is_halted(at, drain.pool) or waits_after_returns(run, drain, window, at):
+            continue
+        if not any(
             is_terminating(pod)
             or run.is_blocked(pod, at)
             or namespace_of(pod) in short
@@ -204,12 +224,13 @@ def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
     victims = [pod for pod in on_bad_nodes if breaks(run.bad_nodes[node_of(pod)][-1].obj, pod)]
 
     def replaces(pod: Obj, stop: Stop) -> bool:
-        during = stop.drain.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
+        during = stop.by.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
         return during and namespace_of(pod) == stop.app
 
-    stops = (stop for stop in run.stops if stop.drain.rotated and _is_healthy(stop.pod))
-    lost = {s.drain.node: s.drain for s in stops if any(replaces(pod, s) for pod in victims)}
-    return list(lost.values())
+    stops = (stop for stop in run.stops if stop.by.rotated and _is_healthy(stop.pod))
+    lost = (stop.by.node for stop in stops if any(replaces(pod, stop) for pod in victims))
+    drains = {drain.node: drain for drain in run.drains}
+    return [drains[node] for node in dict.fromkeys(lost)]
 
 
 def _is_healthy(pod: Obj) -> bool:

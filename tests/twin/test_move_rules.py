@@ -1,0 +1,105 @@
+"""Shows that the twin test sees the evictions of the MoveFirst strategy, and notices harm from them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+from simulator.cluster.controllers.kubelets import READY_AFTER
+from tests.twin import catalogue, incidents
+from tests.twin.apps import App
+from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
+from tests.twin.drawing import draw_cluster
+from tests.twin.measures import (
+    EVICTIONS,
+    RETURNS,
+    ROTATED,
+    explained_outages,
+    long_outages,
+)
+from tests.twin.move_rules import limit_of, long_outages_after_evictions, needless_returns
+from tests.twin.playing import play
+from tests.twin.situations import NEVER, app, counts, judged
+from tests.twin.timeline import Cause, Timeline
+from tests.twin.variants import Variant
+
+pytestmark = pytest.mark.slow
+THURSDAY = 3 * DAY
+DATABASE = Arrival("database", partial(catalogue.single, kind="StatefulSet"))
+SURGE = Cluster([DATABASE], duration=THURSDAY + 6 * HOUR, lifetime=4 * DAY, days=EVERY_DAY)
+"""The node is rotated on Thursday at 01:00, and would expire on Friday at 14:00."""
+MOVE_FIRST = Variant(move_first=True).applied_to(SURGE)
+
+
+def causes(run: Timeline) -> list[Cause]:
+    return [outage.cause for outage in explained_outages(run)]
+
+
+def test_each_outage_shows_what_began_it() -> None:
+    assert causes(play(SURGE)) == [Cause.OUR_DELETE]
+    assert causes(play(replace(SURGE, duration=5 * DAY), Setup.ALONE)) == [Cause.EXPIRY]
+    assert causes(judged(MOVE_FIRST)) == [Cause.OUR_EVICTION]
+
+
+def test_a_pod_that_the_graceful_drain_replaces_for_a_move_counts_once() -> None:
+    run = judged(replace(MOVE_FIRST, arrivals=[app(catalogue.single)]))
+    assert counts(run, ROTATED, EVICTIONS) == (1, 1)
+    assert causes(run) == []
+
+
+def test_a_return_is_no_rotation_and_the_administrator_resumes_after_the_repair() -> None:
+    image = app(incidents.bad_image, 2 * DAY, repair=2 * HOUR)
+    run = judged(replace(MOVE_FIRST, arrivals=[DATABASE, image]))
+    # The Pod is evicted from the old node, from the faulty successor, and from the old node again.
+    assert counts(run, RETURNS, ROTATED, EVICTIONS) == (1, 1, 3)
+    assert sum(drain.ours for drain in run.drains) == 2
+
+
+def unrestartable_database(it: App) -> None:
+    it.deploy(1, kind="StatefulSet")
+    start_never = partial(it.annotate, key=READY_AFTER, value="never")
+    it.after(HOUR, lambda: it.watch("Pod", "ADDED", start_never))
+
+
+def test_the_verdict_notices_a_long_outage_after_an_eviction() -> None:
+    run = play(replace(MOVE_FIRST, arrivals=[app(unrestartable_database)]))
+    assert len(list(long_outages_after_evictions(run))) == 1
+
+
+def test_the_verdict_names_the_limit_if_a_pdb_keeps_the_failed_pod() -> None:
+    def guarded_database(it: App) -> None:
+        it.deploy(1, kind="StatefulSet")
+        it.budget(maxUnavailable=1)
+
+    image = app(incidents.bad_image, 2 * DAY, repair=NEVER)
+    run = judged(replace(MOVE_FIRST, arrivals=[app(guarded_database), image]))
+    (outage,) = long_outages(run)
+    assert limit_of(run, outage) == "a PDB refused the eviction of the unready replacement"
+
+
+def test_the_verdict_notices_the_return_of_a_pod_that_was_only_slow() -> None:
+    def slower_than_last_time(it: App) -> None:
+        it.deploy(1, kind="StatefulSet")
+        delay = partial(it.annotate, key=READY_AFTER, value="30m")
+        it.after(HOUR, lambda: it.watch("Pod", "ADDED", delay))
+
+    run = play(replace(MOVE_FIRST, arrivals=[app(slower_than_last_time)]))
+    assert len(list(needless_returns(run))) == 1
+
+
+def test_a_reserve_postpones_only_the_expiry_of_the_run_with_noderotation() -> None:
+    arrivals = [app(catalogue.local_volume), DATABASE._replace(after=14 * HOUR + 10 * MINUTE)]
+    cluster = Variant(reserve_days=2).applied_to(
+        replace(SURGE, arrivals=arrivals, duration=5 * DAY)
+    )
+    for setup, lifetime in ((Setup.NODEROTATION, 6 * DAY), (Setup.ALONE, 4 * DAY)):
+        first_expiry = min(drain.at for drain in play(cluster, setup).drains if drain.expired)
+        assert timedelta(0) <= first_expiry - (MONDAY + 14 * HOUR + lifetime) < MINUTE
+
+
+def test_without_forced_settings_a_seed_keeps_its_cluster() -> None:
+    cluster = draw_cluster(2)
+    assert Variant().applied_to(cluster) is cluster
