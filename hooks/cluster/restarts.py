@@ -44,7 +44,7 @@ class Restart:
         update_map(wanted, ["metadata", "annotations"], undo.annotations)
         if undo.restores_template:
             original = self.replica_set["spec"]["template"]["metadata"].get("annotations")
-            update_map(wanted, ["spec", "template", "metadata"], {"annotations": original or None})
+            update_map(wanted, ["spec", "template", "metadata"], {"annotations": original})
         return patch_between(deployment, wanted)
 
 

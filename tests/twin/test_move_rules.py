@@ -103,3 +103,12 @@ def test_a_reserve_postpones_only_the_expiry_of_the_run_with_noderotation() -> N
 def test_without_forced_settings_a_seed_keeps_its_cluster() -> None:
     cluster = draw_cluster(2)
     assert Variant().applied_to(cluster) is cluster
+
+
+def test_a_return_leaves_a_deployment_with_its_old_pod_and_its_old_template() -> None:
+    image = app(incidents.bad_image, 2 * DAY, repair=NEVER)
+    run = judged(replace(MOVE_FIRST, arrivals=[app(catalogue.single), image]))
+    before, after = (MONDAY + THURSDAY, MONDAY + THURSDAY + HOUR)
+    assert counts(run, RETURNS) == (1,)
+    assert run.before("Pod", after, "single") == run.before("Pod", before, "single")
+    assert len(run.lives("ReplicaSet")) == 2
