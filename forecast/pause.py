@@ -26,6 +26,8 @@ class PauseEffects:
     draining: Sequence[Claim]
     waiting: Sequence[Claim]
     """The nodes whose rotation has started, but has not deleted them yet."""
+    moving: Sequence[Claim]
+    """Those of the ``waiting`` nodes whose Pods are being moved. A freeze ends such a rotation."""
     drifted: Sequence[Claim]
     """The Drifted nodes that no NodePool disruption budget keeps from Karpenter at all times."""
     expiring_later: Sequence[Claim] | None = None
@@ -51,12 +53,12 @@ def pause_effects(
         (c for c in claims if c.pool in frozen), key=lambda c: (deadline(c) or now, c.name)
     )
     live = [claim for claim in own if not claim.deleting]
+    waiting = [c for c in live if any(n.is_rotating(c.name, c.uid) for n in frozen[c.pool].lanes)]
     return PauseEffects(
         expiring=[c for c in live if _expires_frozen(c, frozen[c.pool])],
         draining=[c for c in own if c.deleting],
-        waiting=[
-            c for c in live if any(n.is_rotating(c.name, c.uid) for n in frozen[c.pool].lanes)
-        ],
+        waiting=waiting,
+        moving=[c for c in waiting if c.is_moving],
         drifted=[c for c in live if c.drifted and not frozen[c.pool].drift_is_held],
     )
 

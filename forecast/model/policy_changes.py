@@ -71,7 +71,14 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
     """Return the change that gives one static NodePool a copy of ``policy`` with the Recreate strategy."""
     return PolicyChange(
         "give this NodePool a separate RotationPolicy with `strategy: Recreate`",
-        replace(policy, recreate=True, parallelism=1, pre_pull=None, deregistration_delay=ZERO),
+        replace(
+            policy,
+            recreate=True,
+            move_first=False,
+            parallelism=1,
+            pre_pull=None,
+            deregistration_delay=ZERO,
+        ),
         _STATIC,
         affects_nodes=True,
     )

@@ -138,7 +138,7 @@ def needs_of(
     if pool.built_in:
         return replace(as_is, left_out="builtIn")
     policy = _with_flags(current or _first_policy(fleet, governance), request)
-    if pool.name in request.recreate or (not policy.may_forgo_successor and _is_full(fleet, obs)):
+    if pool.name in request.recreate or _needs_recreate(fleet, obs, policy):
         policy = own_recreate_policy(policy).policy
     if not (current and current.windows == policy.windows and is_usable(policy, pool, now)):
         if (fitted := _fitted(policy, pool, now)) is None:
@@ -223,9 +223,16 @@ def _fitted(policy: Policy, pool: Pool, now: datetime) -> Policy | None:
     return weakest if suits(weakest, pool, now) else None
 
 
-def _is_full(fleet: Fleet, obs: Observation) -> bool:
+def _needs_recreate(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
     """Return whether the NodePool can get a new node only in the place of an old one."""
-    return obs.pool.static or bool(
+    if policy.may_forgo_successor:
+        return False
+    if obs.pool.static:
+        return True
+    # The user has asked for a way back, which Recreate lacks. The limits are raised instead.
+    if policy.move_first:
+        return False
+    return bool(
         _exceeded_limits(fleet, obs, recreate=False)
         and not could_surge(obs.pool)
         and not _exceeded_limits(fleet, obs, recreate=True)

@@ -1,7 +1,7 @@
 """``noderotation abort`` rolls back a node rotation, as long as the old NodeClaim has not been deleted.
 
 The command only writes an abort annotation on the NodePool. The hook server (which Metacontroller calls)
-then rolls the rotation back exactly as if it had timed out, and removes the annotation in the same sync.
+then rolls the rotation back as if it had timed out, and removes the annotation when the rotation has ended.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.lane import Lane, lane_key
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from noderotation.console import print_result
@@ -37,27 +38,47 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     """Roll back the rotations in progress in the NodePool POOL.
 
     A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
+    With the strategy MoveFirst, an abort also stops a move. Pods that have moved stay where they are.
     """
     with access.connect() as cluster:
         claims = _request_abort(cluster, pool, claim)
-    lines = (
-        f"The rotation of NodeClaim {name} in NodePool {pool} will be rolled back."
-        for name in claims
-    )
-    extra_fields = {"nodeClaims": claims} if len(claims) > 1 else {}
-    print_result(
-        output,
-        {"nodePool": pool, "nodeClaim": claims[0], **extra_fields},
-        "\n".join((*lines, _FAILURE_PAUSE_NOTE)),
-    )
+    lines = [_describe_abort(pool, each) for each in claims]
+    returning = [each.name for each in claims if _is_going_back(each)]
+    if len(returning) < len(claims):
+        lines.append(_FAILURE_PAUSE_NOTE)
+    result: dict[str, object] = {"nodePool": pool, "nodeClaim": claims[0].name}
+    if len(claims) > 1:
+        result["nodeClaims"] = [each.name for each in claims]
+    if returning:
+        result["returning"] = returning
+    print_result(output, result, "\n".join(lines))
 
 
-def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[str]:
+def _is_going_back(claim: Claim) -> bool:
+    return isinstance(claim.move, MoveState) and claim.move.returned is not None
+
+
+def _describe_abort(pool: str, claim: Claim) -> str:
+    rotation = f"The rotation of NodeClaim {claim.name} in NodePool {pool}"
+    if _is_going_back(claim):
+        return (
+            f"{rotation} is already going back, because a new Pod was not Ready in time. noderotation"
+            f" finishes sending the failed Pods back to Node {claim.node_name}, and keeps that Node."
+        )
+    if claim.move is not None:
+        return (
+            f"{rotation} will be rolled back. noderotation evicts no further Pod, and reopens Node"
+            f" {claim.node_name}. The Pods that have moved are not sent back, even if they fail."
+        )
+    return f"{rotation} will be rolled back."
+
+
+def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> list[Claim]:
     """Write annotations on the NodePool ``name`` that ask the hook server to abort its node rotations.
 
-    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Return the names of the
-    NodeClaims that the aborted rotations were replacing. Raise ClickException if there is nothing to abort,
-    or if the request comes too late.
+    If ``only_claim`` is set, abort only the rotation that replaces that NodeClaim. Return the NodeClaims
+    that the aborted rotations were replacing. Raise ClickException if there is nothing to abort, or if the
+    request comes too late.
     """
     asked: dict[str, str] = {}
 
@@ -83,18 +104,21 @@ def _request_abort(cluster: AdminClient, name: str, only_claim: str | None) -> l
     cluster.annotate_nodepool(name, abort_annotations)
     # A sync that was already running may have deleted a NodeClaim before it saw the annotation.
     # So read the NodeClaims again: if one is gone or being deleted, the abort came too late.
-    deleted = [
-        requested
-        for requested in asked.values()
-        if (current := _get_nodeclaim(cluster, requested)) is None or current.deleting
-    ]
+    aborted = []
+    deleted = []
+    for requested in asked.values():
+        current = _get_nodeclaim(cluster, requested)
+        if current is None or current.deleting:
+            deleted.append(requested)
+        else:
+            aborted.append(current)
     if deleted:
         others = " The other rotations will be rolled back." if len(deleted) < len(asked) else ""
         raise click.ClickException(
             f"The abort came too late, because NodeClaim {', '.join(deleted)} is already being "
             f"deleted.{others}"
         )
-    return list(asked.values())
+    return aborted
 
 
 def _lanes_to_abort(pool: Pool, only_claim: str | None) -> dict[str, Lane]:

@@ -73,8 +73,8 @@ def command(
     """Pause the rotations in the NodePool POOL, and list the nodes that will expire meanwhile.
 
     The command sets the NodePool's annotation noderotation.io/freeze. Until the pause ends, noderotation
-    starts no rotation and deletes no old node. Drains in progress continue, and so do Karpenter's own expiry,
-    drift and consolidation.
+    starts no rotation, moves no Pod and deletes no old node. Drains in progress continue, and so do
+    Karpenter's own expiry, drift and consolidation.
     """
     require_pool_choice(pool, all_pools=all_pools)
     notes: list[str] = []

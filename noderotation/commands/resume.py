@@ -1,16 +1,18 @@
-"""``noderotation resume`` lets a NodePool rotate again after a halt, a drift loop or an invalid record.
+"""``noderotation resume`` lets a NodePool rotate again after a halt, a return or another failure.
 
 The command only removes annotations from the NodePool. The hook server sees the change in its next sync.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
 import click
 
+from forecast.wording import local
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.parsing import parse_named
@@ -18,6 +20,7 @@ from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.lane import lane_key
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedTime
@@ -34,6 +37,10 @@ _CANARY_NOTE: Final = (
     "If the current node image and template are still untested, noderotation first rotates a single "
     "node. If that node's workloads do not recover, rotations halt again."
 )
+_RETURNS_NOTE: Final = (
+    "The old nodes of these moves lose do-not-disrupt, so Karpenter may consolidate them. If the cause is "
+    "not fixed, the next move goes back too."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +56,10 @@ class Resumption:
     """The old NodeClaims of the rotations whose pending verification is dropped."""
     pending: tuple[str, ...] = ()
     """The old NodeClaims of the rotations whose verification continues."""
+    returns: tuple[Return, ...] = ()
+    """The moves that went back, and whose nodes and workloads no longer wait for a later window."""
+    returning: tuple[Return, ...] = ()
+    """The moves that are still going back. The hook server records these again."""
     freeze: ParsedTime = None
     """The end of a user's pause that is in effect."""
 
@@ -76,7 +87,8 @@ def command(
 
     Run this command after you have fixed the cause. noderotation stops rotating a NodePool if its
     new nodes or the Pods that moved there fail, if Karpenter marks every new node as Drifted, or if one
-    of noderotation's annotations on the NodePool is invalid.
+    of noderotation's annotations on the NodePool is invalid. With the strategy MoveFirst, the command also
+    ends the waits after moves that went back.
     """
     resumption = Resumption()
     with access.connect() as cluster:
@@ -87,7 +99,7 @@ def command(
             return {} if dry_run else dict.fromkeys(resumption.annotations)
 
         cluster.annotate_nodepool(pool, removals)
-    result = {
+    result: dict[str, object] = {
         "nodePool": pool,
         "dryRun": dry_run,
         "halted": resumption.halted,
@@ -95,6 +107,11 @@ def command(
         "removedAnnotations": resumption.annotations,
         "skippedVerifications": resumption.skipped,
     }
+    if resumption.returns:
+        result["endedWaits"] = [
+            {"nodeClaim": each.claim, "node": each.node, "returnedAt": each.at, "cause": each.cause}
+            for each in resumption.returns
+        ]
     print_result(output, result, _describe(pool, resumption, dry_run=dry_run))
 
 
@@ -115,6 +132,10 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         causes[names.WATCHED] = f"Pods that were moved from NodeClaim {claims} were failing."
     causes |= {key: f"The annotation {key} was invalid." for key, _ in pool.invalid_records}
     keys = {*causes, names.VERIFICATION_FAILED, names.LAST_VERIFIED} if causes else set()
+    returning = tuple(each for each in pool.returns.moves if _is_in_progress(pool, each))
+    returns = tuple(each for each in pool.returns.moves if each not in returning)
+    if returns:
+        keys.add(names.RETURNS)
     pending = {
         lane_key(lane.number, names.VERIFYING): move.claim
         for lane in pool.lanes
@@ -130,8 +151,18 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         annotations=tuple(sorted(key for key in (*keys, *skipped) if key in present)),
         skipped=tuple(skipped.values()),
         pending=() if skipped else tuple(pending.values()),
+        returns=returns,
+        returning=returning,
         freeze=pool.freeze if pool.is_frozen(datetime.now(UTC)) else None,
     )
+
+
+def _is_in_progress(pool: Pool, entry: Return) -> bool:
+    """Return whether the move that went back belongs to a rotation that has not ended yet."""
+    lane = pool.lane_of(entry.claim)
+    # A later attempt has decided on its move after this return.
+    decided_at = lane.draining_at if lane.anchor == entry.claim else None
+    return isinstance(decided_at, datetime) and decided_at <= entry.at
 
 
 def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
@@ -144,9 +175,24 @@ def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
     return pool.failures if policy is None else halt_of(pool, policy)
 
 
+def _describe_returns(pool: str, resumption: Resumption, *, dry_run: bool) -> Iterator[str]:
+    verb = "Would end" if dry_run else "Ended"
+    for each in resumption.returns:
+        yield (
+            f"{verb} the wait of NodeClaim {each.claim} and of its failed workloads, whose move went back"
+            f" on {local(each.at, UTC)}. {each.cause}"
+        ).rstrip()
+    for each in resumption.returning:
+        yield (
+            f"The move of NodeClaim {each.claim} is still going back, so its wait has not begun. When"
+            f" `noderotation status {pool}` no longer shows that rotation, run this command again."
+        )
+
+
 def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
     lines = [f"NodePool {pool}: {cause}" for cause in resumption.causes]
-    if not resumption.causes and resumption.freeze is None:
+    lines += _describe_returns(pool, resumption, dry_run=dry_run)
+    if not lines and resumption.freeze is None:
         unchanged = "" if resumption.annotations else ", so nothing was changed"
         lines.append(f"NodePool {pool} is not halted by a failure{unchanged}.")
     skip, remove = ("Would skip", "Would remove") if dry_run else ("Skipped", "Removed")
@@ -160,7 +206,9 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
         " workloads, add --skip-verification."
         for claim in resumption.pending
     ]
-    if resumption.annotations:
+    if resumption.returns:
+        lines.append(_RETURNS_NOTE)
+    elif resumption.annotations:
         lines.append(_CANARY_NOTE)
     if resumption.freeze is not None:
         lines.append(

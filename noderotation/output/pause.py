@@ -82,11 +82,7 @@ def effect_blocks(
         yield Table("node", ("NODECLAIM", "NODEPOOL", "EXPIRES", "WHEN"), rows, spare=("NODEPOOL",))
         if effects.draining:
             yield f"These nodes are already draining, which cannot be stopped: {_names(effects.draining)}."
-        if effects.waiting:
-            yield (
-                f"The rotations of these nodes stop before the drain: {_names(effects.waiting)}. Those"
-                " nodes can stay cordoned meanwhile."
-            )
+        yield from _describe_rotations(effects)
         if effects.drifted and "drift" in reasons:
             yield f"Karpenter may replace {counted(len(effects.drifted), 'Drifted node')} during the pause."
     unpaused = "Karpenter is not paused, so it still expires nodes and finishes drains."
@@ -98,6 +94,19 @@ def effect_blocks(
         )
     else:
         yield f"{unpaused} Your NodePool settings already block drift, and consolidation of non-empty nodes."
+
+
+def _describe_rotations(effects: PauseEffects) -> Iterator[str]:
+    if surging := [claim for claim in effects.waiting if claim not in effects.moving]:
+        yield (
+            f"The rotations of these nodes stop before the drain: {_names(surging)}. Those"
+            " nodes can stay cordoned meanwhile."
+        )
+    if effects.moving:
+        yield (
+            f"noderotation stops moving Pods off these nodes, and reopens them: {_names(effects.moving)}."
+            " The Pods that have moved are not sent back, unless their return has already begun."
+        )
 
 
 def _describe_expiries(effects: PauseEffects, pools: Container[str], pause: str) -> str:

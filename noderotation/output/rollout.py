@@ -244,7 +244,8 @@ def cancellation(
     else:
         text = f"Cancelled the requests for {nodes} in these NodePools: {', '.join(pools)}."
         text = text if pools else "No NodePool has a rotation request."
-    if started := sorted({c.pool for c in claims if c.state is ClaimState.PENDING}):
+    abortable = (c for c in claims if c.state in {ClaimState.PENDING, ClaimState.MOVING})
+    if started := sorted({c.pool for c in abortable if not c.deleting}):
         text += (
             f" Rotations in progress continue, unless you run `noderotation abort {started[0]}`."
         )

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, moving
 from tests.cluster.standin import Seen, StandIn
@@ -51,6 +55,23 @@ def test_it_is_possible_until_the_delete(
     server.objects[CLAIM]["metadata"]["annotations"] = state
     assert run("abort", "api").exit_code == 0
     assert annotations_of(server, POOL)["noderotation.io/abort"] == "api-1"
+
+
+def test_a_move_is_stopped_and_a_return_is_finished(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(ours(active_rotation_state="draining", moves_first="true"))
+    move = MoveState(datetime.fromisoformat(DELETED), "new")
+    server.put(CLAIMS, claim("api-1", ours(state="moving", move=to_annotation(move))))
+    stopped = run("abort", "api")
+    assert annotations_of(server, POOL)["noderotation.io/abort"] == "api-1"
+    assert "evicts no further Pod" in stopped.stdout
+    assert "surge.failurePause" in stopped.stdout
+    returning = to_annotation(replace(move, returned=move.started))
+    server.put(CLAIMS, claim("api-1", ours(state="moving", move=returning)))
+    finished = run("abort", "api")
+    assert (stopped.exit_code, finished.exit_code) == (0, 0)
+    assert "finishes sending the failed Pods back" in finished.stdout
+    assert "surge.failurePause" not in finished.stdout
+    assert json.loads(run("abort", "api", "-o", "json").stdout)["returning"] == ["api-1"]
 
 
 def refused(server: StandIn, run: Run, pool_name: str = "api") -> str:

@@ -133,6 +133,14 @@ def test_the_nodes_that_the_pause_does_not_protect_are_listed(tmp_path: Path) ->
         assert part in text
 
 
+def test_a_pause_ends_a_move(tmp_path: Path) -> None:
+    moving = node("a", "99h", marks=ours(state="moving"))
+    with serving([policy(), dumps.pool("api", ours(active_rotation="a")), moving]) as api:
+        text = " ".join(invoke_on(api, tmp_path, "pause api --for 4h").stdout.split())
+    assert "stops moving Pods off these nodes, and reopens them: a." in text
+    assert "cordoned" not in text
+
+
 def test_many_expiries_fit_on_one_screen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     with serving(dumps.fleet(30, 14)) as api:

@@ -11,6 +11,7 @@ import pytest
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.model.lane import lane_key
+from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Watch, Workload
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
@@ -35,6 +36,7 @@ PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}
 COOLING_DOWN = {LANE_3: to_annotation(Move("api-3", THEN))}
 PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
 LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="api-5"))}
+RETURNED = {names.RETURNS: to_annotation(Returns((Return("api-6", "n6", THEN, cause="It hung."),)))}
 UNRELATED = {**ours(freeze="2021-01-01T00:00:00Z"), "example.com/team": "shop"}
 CAUSE = (
     "Rotations were halted. After NodeClaim api-1 was rotated, these workloads did not recover:"
@@ -205,3 +207,37 @@ def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
             "Run 'kubectl get nodepools' to list the valid names.\n"
         ),
     )
+
+
+def test_the_waits_after_returns_are_named_and_ended(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL).update(RETURNED | WATCHED)
+    preview = json.loads(run("resume", "api", "--dry-run", "-o", "json").stdout)
+    assert preview["endedWaits"] == [
+        {
+            "nodeClaim": "api-6",
+            "node": "n6",
+            "returnedAt": "2026-11-29T21:00:00Z",
+            "cause": "It hung.",
+        }
+    ]
+    assert run("resume", "api").stdout.splitlines()[:2] == [
+        (
+            "Ended the wait of NodeClaim api-6 and of its failed workloads, whose move went back on"
+            " Sun 2026-11-29 21:00 UTC. It hung."
+        ),
+        "Removed the annotation noderotation.io/returns.",
+    ]
+    assert annotations_of(server, POOL) == UNRELATED | WATCHED
+
+
+def test_an_invalid_record_of_returns_is_removed(server: StandIn, run: Run) -> None:
+    annotations_of(server, POOL)[names.RETURNS] = "{broken"
+    assert "noderotation.io/returns was invalid" in run("resume", "api").stdout
+    assert annotations_of(server, POOL) == UNRELATED
+
+
+def test_a_return_in_progress_keeps_its_record(server: StandIn, run: Run) -> None:
+    lane = ours(active_rotation="api-6", draining_at="2026-11-29T20:40:00Z")
+    annotations_of(server, POOL).update(RETURNED | lane)
+    assert "api-6 is still going back" in run("resume", "api").stdout
+    assert server.writes() == []

@@ -339,6 +339,11 @@ def test_cancelling_one_pool_leaves_the_others(fleet: StandIn, run: Run) -> None
     assert _annotated(fleet) == "api-1"
 
 
+def test_cancelling_a_request_does_not_stop_a_move(fleet: StandIn, run: Run) -> None:
+    fleet.put(CLAIMS, claim("db-1", ours(state="moving", due="true"), of="db"))
+    assert "run `noderotation abort db`" in _flat(run("rotate", "db", "--cancel").stdout)
+
+
 def test_an_unknown_image_gets_the_images_that_exist(fleet: StandIn, run: Run) -> None:
     done = run("rotate", "--all-pools", "--image", "old", "--image", "odl")
     assert (done.exit_code, fleet.writes()) == (1, [])
