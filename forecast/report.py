@@ -16,6 +16,7 @@ from forecast.model.draining import DrainingNode, draining_nodes
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
+from forecast.model.move_status import describe_problem, return_advice, returned_nodes_of
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
@@ -124,6 +125,7 @@ def build_report(
         or (row.finding.code, row.pool) in untested
     ]
     findings += _safety_findings(cluster.fleet, forecast)
+    findings += _move_findings(cluster.fleet, forecast)
     draining = draining_nodes(cluster.fleet, cluster.fleet.claims.values(), now)
     findings += _stuck_findings(draining, forecast)
     comparison = compare(cluster.fleet, forecast, alone)
@@ -243,4 +245,24 @@ def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
             yield check_report.Row(finding, policy.name, pool.name)
         if (loop := drift_loop_of(pool, policy, plan.now)) is not None:
             finding = Finding("warning", Reason.DRIFT_LOOP, loop.message)
+            yield check_report.Row(finding, policy.name, pool.name)
+
+
+def _move_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
+    """Yield a warning for each NodePool that may not move Pods, and for each node whose move went back."""
+    for each in plan.pools:
+        pool = each.pool
+        policy = each.policy
+        if policy is None or not policy.move_first:
+            continue
+        if pool.move_problem:
+            message = describe_problem(pool.move_problem)
+            finding = Finding("warning", Reason.MOVE_NOT_PERMITTED, message)
+            yield check_report.Row(finding, policy.name, pool.name)
+        for node in returned_nodes_of(fleet, pool, policy, plan.now):
+            message = (
+                f"{node.description} {return_advice(pool.name)} The plan assumes that the next move"
+                " succeeds."
+            )
+            finding = Finding("warning", Reason.MOVE_RETURNED, message)
             yield check_report.Row(finding, policy.name, pool.name)

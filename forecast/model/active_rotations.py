@@ -8,6 +8,7 @@ from datetime import datetime
 
 from hooks.rotation.checks.deregistration import deregistered_since
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import ParsedTime
@@ -17,7 +18,7 @@ from hooks.rotation.model.parsed import ParsedTime
 class ActiveRotation:
     """A rotation that is in progress in the cluster snapshot.
 
-    ``deleted`` is when the old NodeClaim was deleted. It is None while the rotation waits for the new node.
+    ``deleted`` is when the old NodeClaim was deleted. It is None during a surge and during a move.
     """
 
     claim: Claim
@@ -28,6 +29,23 @@ class ActiveRotation:
     successor: Claim | None
     deregistered: datetime | None = None
     """Since when the old node has been out of its load balancers, if the rotation has taken it out."""
+
+    @property
+    def is_moving(self) -> bool:
+        """Whether a move of the old node's Pods has been decided or has begun, and has yet to end."""
+        return self.deleted is None and (self.lane.moves_first or self.claim.is_moving)
+
+    @property
+    def move(self) -> MoveState | None:
+        """The record of the rotation's move, or None if there is no valid one."""
+        return self.claim.move if isinstance(self.claim.move, MoveState) else None
+
+    @property
+    def is_stopping(self) -> bool:
+        """Whether the move has been ended, or its record is damaged, so that the old node is kept."""
+        if self.deleted is not None or not self.claim.is_moving:
+            return False
+        return self.move is None or bool(self.move.ended) or not self.lane.moves_first
 
     @property
     def is_canary(self) -> bool:
@@ -51,13 +69,22 @@ def active_rotations_of(obs: Observation) -> tuple[ActiveRotation, ...]:
             if deleted
             else lane.is_rotating(claim.name, claim.uid)
         ):
-            if deleted is None and lane.delete_decided:
-                deleted = _time_or(lane.draining_at, obs.now)
+            deleted = deleted or _decided_deletion(lane, claim, obs.now)
             start = min(_time_or(claim.started_at, deleted or obs.now), obs.now)
             node = next((each for each in obs.nodes if each.name == claim.node_name), None)
             since = deregistered_since(claim, node, obs.now)
             rotations.append(ActiveRotation(claim, lane, start, deleted, None, since))
     return tuple(_with_successors(obs, sorted(rotations, key=lambda rotation: rotation.start)))
+
+
+def _decided_deletion(lane: Lane, claim: Claim, now: datetime) -> datetime | None:
+    """Return the time of a deletion that the hook server is about to send, or None if there is none."""
+    if not lane.delete_decided or claim.is_moving:
+        return None
+    if lane.moves_first:
+        # The decision is recorded before the move, which can still stop or go back.
+        return now if claim.state is ClaimState.DRAINING else None
+    return _time_or(lane.draining_at, now)
 
 
 def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Iterator[ActiveRotation]:

@@ -11,7 +11,8 @@ from random import Random
 from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
-from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from forecast.model.move_terms import MoveTerms, predict_move
+from forecast.model.simulated_node import Assumptions, Attempt, PlannedMove, SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import wait_ends_at
 from hooks.rotation.checks.guards import cancellation
@@ -19,6 +20,7 @@ from hooks.rotation.checks.hazards import blocking_hazard, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import Harm
@@ -49,33 +51,59 @@ class AttemptPredictor:
         self._obs = obs
         self._random = Random(f"{assumed.seed} {obs.pool.name}")
 
-    def predict_new(self, node: SimulatedNode, mode: Mode, now: datetime) -> Attempt:
-        """Return the predicted outcome of an attempt to rotate ``node`` that starts at ``now``."""
+    def predict_new(
+        self, node: SimulatedNode, mode: Mode, now: datetime, terms: MoveTerms | None
+    ) -> Attempt:
+        """Return the predicted outcome of an attempt to rotate ``node`` that starts at ``now``.
+
+        ``terms`` is None unless the attempt moves the Pods before the drain.
+        """
         if mode is not Mode.SURGE:
             # The other modes delete the old node at once, without waiting for a new node.
             return self._simulate_drain(node, mode, now, now)
         # Provisioning the new node fails at random, with the assumed failure rate.
         return self._simulate_surge(
-            node, now, fails=self._random.random() < self._assumptions.failure_rate
+            node, now, terms, fails=self._random.random() < self._assumptions.failure_rate
         )
 
-    def predict_in_progress(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
+    def predict_in_progress(
+        self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
+    ) -> Attempt:
         """Return the predicted outcome of a rotation that is already in progress when the forecast starts."""
-        return replace(self._continue(node, rotation), canary=rotation.is_canary)
+        return replace(self._continue(node, rotation, terms), canary=rotation.is_canary)
 
     def is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
+        if rotation.is_moving and self._ends_without_failure(rotation):
+            return True
         obs = replace(self._obs, lane_number=rotation.lane.number)
         situation = Situation(obs, self._policy)
         return not rotation.claim.deleting and cancellation(situation, rotation.claim) is not None
 
-    def _continue(self, node: SimulatedNode, rotation: ActiveRotation) -> Attempt:
+    def _ends_without_failure(self, rotation: ActiveRotation) -> bool:
+        """Return whether a move goes back, or is stopped by a freeze or by a change of the strategy."""
+        if rotation.move is not None and rotation.move.returned is not None:
+            return True
+        is_frozen = rotation.claim.is_moving and self._obs.pool.is_frozen(self._forecast_start)
+        return is_frozen or not self._policy.move_first
+
+    def _continue(
+        self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
+    ) -> Attempt:
         aborted = rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting
         failed = not rotation.claim.deleting and fatal_pull(self._policy, rotation.claim)
-        if aborted or failed or self.is_cancelled(rotation):
+        if aborted or failed or rotation.is_stopping or self.is_cancelled(rotation):
             return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
+        if rotation.is_moving:
+            begins = max(self._forecast_start, self._freeze_end)
+            return self._simulate_evictions(node, rotation.start, begins, terms, rotation.move)
+        return self._continue_surge(node, rotation, terms)
+
+    def _continue_surge(
+        self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
+    ) -> Attempt:
         # The hazards are checked again before the delete.
         policy = self._policy
         now = self._forecast_start
@@ -91,13 +119,13 @@ class AttemptPredictor:
         if rotation.deregistered is not None and not fails:
             deleted = self._deregistered_at(node, rotation.deregistered)
             deleted = max(deleted, now, self._freeze_end)
-            return self._simulate_drain(node, Mode.SURGE, rotation.start, deleted)
+            return self._simulate_evictions(node, rotation.start, deleted, terms)
         if pull is None or fails:
-            return self._simulate_surge(node, rotation.start, fails=fails)
+            return self._simulate_surge(node, rotation.start, terms, fails=fails)
         # The new node is Ready, so readyTimeout no longer applies.
         pulled = now if pull.complete or pull.problem else self._pulled_at(node, pull.started)
         deleted = self._deregistered_at(node, max(pulled, now, self._freeze_end))
-        return self._simulate_drain(node, Mode.SURGE, rotation.start, deleted)
+        return self._simulate_evictions(node, rotation.start, deleted, terms)
 
     def _pulled_at(self, node: SimulatedNode, ready_at: datetime) -> datetime:
         """Return when the pre-pull onto a node that is Ready at ``ready_at`` ends, if there is one."""
@@ -117,7 +145,9 @@ class AttemptPredictor:
             return began
         return max(wait_ends_at(self._policy, node.claim, began), began)
 
-    def _simulate_surge(self, node: SimulatedNode, start: datetime, *, fails: bool) -> Attempt:
+    def _simulate_surge(
+        self, node: SimulatedNode, start: datetime, terms: MoveTerms | None, *, fails: bool
+    ) -> Attempt:
         """Predict the outcome of a rotation attempt that provisions the new node first.
 
         The attempt is rolled back if ``fails`` is true, or if the policy's ``readyTimeout`` passes or the old
@@ -127,17 +157,44 @@ class AttemptPredictor:
         # A rollback happens at the policy's readyTimeout or when the old node expires, whichever is first.
         timeout_at = start + self._policy.ready_timeout + TICK
         timeout_at = min(timeout_at, node.deadline or timeout_at)
-        if fails or ready_at >= timeout_at:
+        if fails or node.load.missing_failover or ready_at >= timeout_at:
             return Attempt(Mode.SURGE, start, None, max(timeout_at, self._forecast_start))
         # The drain begins once the new node is Ready and has the images, and the old node is deregistered.
         deleted = self._deregistered_at(node, self._pulled_at(node, ready_at))
         if node.deadline is not None and deleted >= node.deadline:
             return Attempt(Mode.SURGE, start, None, node.deadline)
-        attempt = self._simulate_drain(node, Mode.SURGE, start, deleted)
-        return replace(attempt, ready_at=ready_at) if ready_at < deleted else attempt
+        attempt = self._simulate_evictions(node, start, deleted, terms)
+        return replace(attempt, ready_at=ready_at) if ready_at != attempt.deleted else attempt
+
+    def _simulate_evictions(
+        self,
+        node: SimulatedNode,
+        start: datetime,
+        begins: datetime,
+        terms: MoveTerms | None,
+        record: MoveState | None = None,
+    ) -> Attempt:
+        """Predict the rest of a surge whose move, or else whose drain, ``begins`` at the given time."""
+        if terms is None:
+            return self._simulate_drain(node, Mode.SURGE, start, begins)
+        move = predict_move(node, terms, begins, record)
+        deleted = max(add_clamped(move.end, terms.soak), begins)
+        # The move does not delay Karpenter's expiry of the node.
+        if node.deadline is not None and node.deadline <= (
+            deleted if move.is_complete else move.end
+        ):
+            return Attempt(Mode.SURGE, start, None, max(node.deadline, begins))
+        if not move.is_complete:
+            return Attempt(Mode.SURGE, start, None, move.end, move=move)
+        return self._simulate_drain(node, Mode.SURGE, start, deleted, move)
 
     def _simulate_drain(
-        self, node: SimulatedNode, mode: Mode, start: datetime, deleted: datetime
+        self,
+        node: SimulatedNode,
+        mode: Mode,
+        start: datetime,
+        deleted: datetime,
+        move: PlannedMove | None = None,
     ) -> Attempt:
         """Predict when the old node's drain ends, and return a rotation attempt that ends at that time.
 
@@ -151,7 +208,7 @@ class AttemptPredictor:
         refused = grace is not None and any(
             hazard.reason.traits.harm is Harm.REFUSED for hazard in hazards
         )
-        usual = self._assumptions.drain_time(self._policy, grace)
+        usual = self._assumptions.drain_time_after(move, self._policy, grace)
         drain_time = duration_or_none(grace) if node.load.held or refused else usual
         if drain_time is not None and node.load.jobs_end is not None:
             # The drain waits for protected Jobs, but no longer than the terminationGracePeriod.
@@ -164,7 +221,9 @@ class AttemptPredictor:
         )
         waits = None if drain_time == usual else self._waits_from(node, deleted, usual)
         waits = None if waits and end and end <= waits else waits
-        return Attempt(mode, start, deleted, end, last_chance=bool(hazards), waits_from=waits)
+        return Attempt(
+            mode, start, deleted, end, last_chance=bool(hazards), waits_from=waits, move=move
+        )
 
     def _waits_from(self, node: SimulatedNode, deleted: datetime, usual: timedelta) -> datetime:
         """Return when the evictable Pods of a blocked drain have moved, so that the drain only waits."""

@@ -73,7 +73,9 @@ class ClosingPredictor:
         begin = max(obs.now, freeze) if isinstance(freeze, datetime) else obs.now
         # A heap of the times from which each place is free.
         self._places = [begin] * min(max_closed_nodes(jobs, len(obs.claims)), len(obs.claims) + 1)
-        since = {node.name: closed_since(node) for node in obs.nodes if begin == obs.now}
+        # A move closes Nodes only for minutes, and not for their Jobs.
+        nodes = (node for node in obs.nodes if node.closed_for is None)
+        since = {node.name: closed_since(node) for node in nodes if begin == obs.now}
         self._closed = {c.name: at for c in obs.claims if (at := since.get(c.node_name))}
 
     def waits_until(self, node: SimulatedNode, now: datetime) -> datetime | None:
@@ -116,6 +118,8 @@ class ClosedNode:
     pods: tuple[str, ...]
     faulty: bool
     """Whether the NodePool's halt keeps the Node closed."""
+    move: str | None
+    """The name of the NodeClaim whose move keeps the Node closed, or None."""
 
 
 def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> Iterator[ClosedNode]:
@@ -125,8 +129,9 @@ def closed_nodes_of(fleet: Fleet, obs: Observation, policy: Policy | None) -> It
     faulty = faulty_nodes(obs.pool, policy)
     for node in (node for node in obs.nodes if node.closed):
         pods = tuple(pod.key for pod in awaited_pods(jobs, fleet.pods_on(node.name), obs.now))
+        is_faulty = node.name in faulty
         yield ClosedNode(
-            node.name, claims[node.name], closed_since(node), pods, node.name in faulty
+            node.name, claims[node.name], closed_since(node), pods, is_faulty, node.closed_for
         )
 
 

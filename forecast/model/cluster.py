@@ -15,6 +15,7 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.workload_checks import usual_surge_time
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
@@ -60,7 +61,7 @@ class SimulatedPool:
     def pool(self) -> Pool:
         """The NodePool with its current annotations."""
         for node, number in self.in_progress.items():
-            if number and not self.lanes[number].delete_decided and self._is_deleted(node):
+            if number and not self.lanes[number].delete_decided and self._evicts(node):
                 self.lanes[number] = replace(self.lanes[number], delete_decided=True)
         pool = self._pool
         lanes = tuple(self.lanes.values())
@@ -72,7 +73,17 @@ class SimulatedPool:
             self._pool = replace(
                 pool, lanes=lanes, awaited=self.awaited, last_failure_at=self.last_failure_at
             )
+        if self._obs.pool.returns.moves and (returns := self._returns()) != self._pool.returns:
+            self._pool = replace(self._pool, returns=returns)
         return self._pool
+
+    def _returns(self) -> Returns:
+        """Return the moves that went back, without those whose old nodes have been deleted since."""
+        claims = self.claims
+        recorded = self._obs.pool.returns.moves
+        return Returns(
+            tuple(e for e in recorded if e.claim in claims and not claims[e.claim].deleting)
+        )
 
     @property
     def claims(self) -> Mapping[str, Claim]:
@@ -87,7 +98,8 @@ class SimulatedPool:
         for node in self.in_progress:
             attempt = node.attempts[-1]
             deleted = self._is_deleted(node)
-            state = ClaimState.DRAINING if deleted else ClaimState.PENDING
+            state = ClaimState.MOVING if self._evicts(node) else ClaimState.PENDING
+            state = ClaimState.DRAINING if deleted else state
             known = claims[node.claim.name]
             successor = self._successor_of(node)
             if (known.state, known.surge_claim) != (state, successor):
@@ -109,6 +121,9 @@ class SimulatedPool:
 
     def _is_deleted(self, node: SimulatedNode) -> bool:
         return (node.attempts[-1].deleted or NEVER) <= self._clock.now
+
+    def _evicts(self, node: SimulatedNode) -> bool:
+        return (node.attempts[-1].evicts_from or NEVER) <= self._clock.now
 
     def situation(self, lane: int) -> Situation:
         """Return the input for the start checks in the given lane."""
@@ -132,7 +147,7 @@ class SimulatedPool:
         slow = usual_surge_time(self.policy)
         times = (
             *self._ready_at.values(),
-            *(at for each in attempts for at in (each.ready_at, each.deleted)),
+            *(at for each in attempts for at in (each.ready_at, each.evicts_from, each.deleted)),
             *(add_clamped(each.start, slow + TICK) for each in attempts),
         )
         return min((at for at in times if at and at > self._clock.now), default=None)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from forecast.model.simulated_node import Assumptions, SimulatedNode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.calendar import merge_exclusions, time_outside
@@ -48,7 +49,7 @@ def demand_per_window(
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
     starts = sorted(node.rotation.start for node in queued if node.rotation)
     surge = assumed.surge_time(policy) + expected_wait_after_ready(policy)
-    drain = assumed.drain_time(policy, pool.termination_grace_period)
+    drain = _usual_drain_time(policy, pool, nodes, assumed)
     drain_and_cooldown = drain + policy.cooldown_after
     start_interval = max(
         max(surge, drain_and_cooldown) if policy.recreate else surge + drain_and_cooldown,
@@ -75,3 +76,15 @@ def demand_per_window(
                 excluded=allowed < window.end - start,
                 frozen=usable < allowed,
             )
+
+
+def _usual_drain_time(
+    policy: Policy, pool: Pool, nodes: Sequence[SimulatedNode], assumed: Assumptions
+) -> timedelta:
+    """Return the average time from the first eviction until the old node is gone."""
+    grace = pool.termination_grace_period
+    moves = [node.rotation.move for node in nodes if node.rotation and node.rotation.move]
+    if not moves:
+        return assumed.drain_time(policy, grace)
+    times = (move.duration + assumed.drain_time_after(move, policy, grace) for move in moves)
+    return sum(times, timedelta()) / len(moves)

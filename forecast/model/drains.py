@@ -52,7 +52,8 @@ def drains_of(lives: Iterable[SimulatedNode], plan: Plan, policy: Policy | None)
         if begin is None or life.claim.deleting or (life.turn or begin) >= plan.until:
             continue
         start = max(begin, plan.now)
-        end = start + max(plan.assumed.drain_time(policy, grace), TICK)
+        move = None if life.rotation is None else life.rotation.move
+        end = start + max(plan.assumed.drain_time_after(move, policy, grace), TICK)
         if life.drift and life.drift.end:
             # An empty node is gone sooner.
             end = min(end, life.drift.end)

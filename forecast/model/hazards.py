@@ -16,7 +16,7 @@ from typing import Final
 from forecast.model.closing import ClosingPredictor
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end
-from forecast.model.simulated_node import ExpectedHazard, SimulatedNode
+from forecast.model.simulated_node import ExpectedHazard, NodeLoad, SimulatedNode
 from hooks.rotation.checks.hazards import (
     HAZARD_REASONS,
     Hazard,
@@ -28,9 +28,11 @@ from hooks.rotation.checks.jobs import cut_short_until
 from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import pdb_selects_pod
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
 _LONGEST_PROTECTION: Final = range(1100 * 24 * 60 * 60)
 """The seconds in which the end of a timed ``do-not-disrupt`` is searched. No plan looks further ahead."""
@@ -41,14 +43,16 @@ _PROTECTIONS: Final = frozenset({Reason.JOB_PROTECTED, Reason.POD_PROTECTED})
 
 
 def expected_hazards(
-    fleet: Fleet, safety: Safety, claim: Claim, now: datetime, *, disturbed: bool
+    fleet: Fleet, safety: Safety, claim: Claim, now: datetime, *, disturbed: bool, moves_first: bool
 ) -> tuple[ExpectedHazard, ...]:
     """Return the reasons to skip the NodeClaim for the sake of its Pods, most serious first.
 
     ``disturbed`` is whether a rotation is moving one of the node's workloads. An exhausted
     PodDisruptionBudget or a missing Pod is then expected to recover when that rotation ends.
     """
-    found = find_hazards(fleet, safety, claim, now) if safety.enforce else []
+    if not safety.enforce:
+        return ()
+    found = find_hazards(fleet, safety, claim, now, moves_first=moves_first)
     if not found:
         return ()
     healthy = _with_recovered_budgets(fleet)
@@ -63,7 +67,47 @@ def expected_hazards(
         # The Pod of a Job finishes, so the next node does not inherit its protection.
         moves = hazard in permanent and until is None and hazard.reason is not Reason.JOB_PROTECTED
         expected.append(ExpectedHazard(hazard, until, moves_with_pod=moves))
-    return tuple(expected)
+    return tuple(_with_hung_pods(fleet, safety, claim, expected, now) if moves_first else expected)
+
+
+def _with_hung_pods(
+    fleet: Fleet, safety: Safety, claim: Claim, hazards: Sequence[ExpectedHazard], now: datetime
+) -> Iterator[ExpectedHazard]:
+    """Yield the hazards, given that a move evicts the Pods that keep a PodDisruptionBudget closed."""
+    # By then, each Pod that is not Ready now counts as hung.
+    later = add_clamped(now, safety.recovery_timeout)
+    remaining = {each.pod for each in find_hazards(fleet, safety, claim, later, moves_first=True)}
+    for each in hazards:
+        if each.moves_with_pod or each.hazard.reason is not Reason.DISRUPTION_NOT_ALLOWED:
+            yield each
+        elif each.hazard.pod not in remaining:
+            yield replace(each, until=later)
+        else:
+            yield replace(each, unready_pods=_unready_peers(fleet, claim, each.hazard.pod))
+
+
+def _unready_peers(fleet: Fleet, claim: Claim, key: str) -> frozenset[str]:
+    """Return the Pods that are not Ready, and that share a PodDisruptionBudget with the named Pod."""
+    unready = set()
+    for pod in (pod for pod in fleet.pods_on(claim.node_name) if pod.key == key):
+        for budget in fleet.pdbs_near((pod,)):
+            if budget.selector is not None and pdb_selects_pod(budget, pod):
+                peers = fleet.pods_in(budget.namespace, budget.selector)
+                running = (p for p in peers if not p.deleting and p.phase not in FINISHED_PHASES)
+                unready |= {peer.key for peer in running if not peer.ready}
+    return frozenset(unready)
+
+
+def without_unready_pods(load: NodeLoad, replaced: frozenset[str], now: datetime) -> NodeLoad:
+    """Return the load without the hazards that end now, because the named Pods have Ready replacements."""
+    hazards = []
+    for each in load.hazards:
+        rest = each.unready_pods - replaced
+        if rest == each.unready_pods:
+            hazards.append(each)
+        else:
+            hazards.append(replace(each, unready_pods=rest, until=each.until if rest else now))
+    return load if tuple(hazards) == load.hazards else replace(load, hazards=tuple(hazards))
 
 
 def expected_waits(

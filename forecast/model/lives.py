@@ -134,7 +134,7 @@ class NodeLives:
             return Cause(causes.OVERDUE)
         blocker = pool_blocker(model.situation())
         lasting = causes.cause_of_blocker(blocker) if blocker and blocker.until is None else None
-        skip_cause = node.skip_cause or node.fallback_skip_cause
+        skip_cause = node.skip_cause or node.load.missing_failover or node.fallback_skip_cause
         return (
             skip_cause or lasting or self._endless_wait(node) or model.delays.why_waited(node, now)
         )

@@ -4,6 +4,8 @@ The rules are those of Karpenter's drain. Karpenter evicts all Pods of a node at
 PodDisruptionBudgets (PDBs) and ``do-not-disrupt`` allow. If the NodeClaim has a ``terminationGracePeriod``,
 Karpenter deletes each remaining Pod so early that the Pod's own grace period ends with that of the node.
 
+A Pod that the MoveFirst strategy evicts before the drain has the times of that move instead.
+
 As in the rest of the forecast, a Pod moves to the node that replaces its node.
 """
 
@@ -89,7 +91,9 @@ def moves_of(
         budget_returns = returns[replica.budgets[0].name] if replica.budgets else []
         evictable = _protection_end(replica, drain, started)
         allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
-        if evictable and protection.rolls and replica.pod.ready:
+        if moved := _moved_first(replica, replicas, drain, protection):
+            move = moved
+        elif evictable and protection.rolls and replica.pod.ready:
             ready = add_clamped(max(evictable, drain.capacity_at), POD_START)
             given_up = max(allowed or ready, add_clamped(evictable, protection.timeout))
             move = _move(replica, drain, min(ready, given_up))
@@ -105,6 +109,24 @@ def moves_of(
         moves.append(move)
         last[replica.pod.name] = move
     return moves
+
+
+def _moved_first(
+    replica: Replica, replicas: Sequence[Replica], drain: Drain, protection: Protection
+) -> PodMove | None:
+    """Return the move of a Pod that noderotation evicts before the drain, or None for any other Pod."""
+    for planned in (attempt.move for attempt in drain.life.attempts):
+        if planned is None or (times := planned.pods.get(replica.pod.key)) is None:
+            continue
+        left = add_clamped(planned.counted_from, times.evicted)
+        back = add_clamped(planned.counted_from, times.replaced)
+        if protection.rolls:
+            return PodMove(replica, drain, "rolled", back, back)
+        if len(replicas) == 1:
+            # The outage is compared with that of a drain, so both must assume the same start time.
+            back = add_clamped(left, POD_START)
+        return PodMove(replica, drain, "evicted", left, back)
+    return None
 
 
 def tied_moves(moves: Sequence[PodMove]) -> list[PodMove]:

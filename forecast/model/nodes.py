@@ -15,8 +15,10 @@ from forecast.model.cluster import without_rotations
 from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
 from forecast.model.job_ends import expected_end
+from forecast.model.movable import movable_pods_of
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from hooks import names
+from hooks.rotation.checks.budgets import is_operator_managed, other_instances
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.drain_blockers import (
     describe_held_pods,
@@ -24,6 +26,7 @@ from hooks.rotation.checks.drain_blockers import (
     join_first,
     pdbs_after_failover,
 )
+from hooks.rotation.checks.failover import primaries_on
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.checks.jobs import is_expected_to_finish
 from hooks.rotation.checks.start import NODE_CHECKS
@@ -35,7 +38,7 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy, Safety
 from hooks.rotation.model.reader import CachingReader
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.governance import resolve_governance
@@ -50,6 +53,7 @@ _REGISTRATION_TIMEOUT: Final = timedelta(minutes=15)
 
 The forecast assumes that a younger node that is not Ready is still starting.
 """
+_CLOUDNATIVEPG_LABEL: Final = "cnpg.io/cluster"
 _BEING_REMOVED: Final = frozenset({SkipReason.DELETING, SkipReason.DISRUPTED})
 _NOT_RUNNING: Final = frozenset({SkipReason.NOT_READY, SkipReason.NO_NODE})
 _LASTING: Final = (
@@ -75,6 +79,7 @@ def existing_nodes_of(
     snapshot = without_short_jobs(snapshot, obs, policy, waits, job_time)
     reservations = Reservations(situation, snapshot)
     surging = not policy.recreate
+    moves_first = policy.move_first and not obs.pool.move_problem
     nodes = []
     moving = workloads_in_motion(snapshot)
     for claim in obs.claims:
@@ -93,10 +98,17 @@ def existing_nodes_of(
             describe_held_pods(fleet, policy.safety, claim),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
-            hazards=expected_hazards(fleet, policy.safety, claim, obs.now, disturbed=disturbed),
+            hazards=expected_hazards(
+                fleet, policy.safety, claim, obs.now, disturbed=disturbed, moves_first=moves_first
+            ),
             moved=tuple(workloads_of_pods(ready_pods_to_move(pods))),
             job_wait=waits.get(claim.node_name),
         )
+        if moves_first:
+            movable = movable_pods_of(fleet, policy.safety, claim, load.held, obs.now)
+            load = replace(load, movable=movable)
+        elif surging:
+            load = replace(load, missing_failover=_missing_failover(fleet, policy.safety, claim))
         load = load if claim.ready else _with_arriving_workloads(load, obs.pool, claim)
         jobs = {
             pod.key: (pod, expected_end(fleet, pod, obs.now, job_time))
@@ -112,7 +124,7 @@ def existing_nodes_of(
         # The hook server clears an in-progress state that no active-rotation annotation refers to.
         state = claim.state if claim.state is ClaimState.FAILED else None
         ready_claim = replace(
-            claim, ready=True, node_name=claim.node_name or claim.name, state=state
+            claim, ready=True, node_name=claim.node_name or claim.name, state=state, move=None
         )
         node = SimulatedNode(ready_claim, claim.name, deadline(claim), load, skip_cause=skip_cause)
         node.node_name = claim.node_name
@@ -140,6 +152,26 @@ def _lasting_blocker(candidate: Candidate) -> StartBlocker | None:
     for blocker in filter(None, blockers):
         if blocker.skip in _LASTING or blocker.reason is Reason.DISRUPTION_NOT_ALLOWED:
             return blocker
+    return None
+
+
+def _missing_failover(fleet: Fleet, safety: Safety, claim: Claim) -> Cause | None:
+    """Return why a surge waits in vain for the failover of a primary on the node, or None if it does not."""
+    # Other operators are assumed to fail over. CloudNativePG first waits for the replica to leave the node.
+    if not any(_CLOUDNATIVEPG_LABEL in pod.labels for pod in fleet.pods_on(claim.node_name)):
+        return None
+    for pod, budget in primaries_on(fleet, claim.node_name):
+        if _CLOUDNATIVEPG_LABEL not in pod.labels or is_operator_managed(safety, budget):
+            continue
+        for other in other_instances(fleet, pod):
+            if other.node_name == claim.node_name:
+                return Cause(
+                    Reason.DISRUPTION_NOT_ALLOWED,
+                    f"CloudNativePG does not fail over while the primary, Pod {pod.key}, shares its node"
+                    f" with Pod {other.key}, so each rotation is rolled back.",
+                    "Set `strategy: MoveFirst`, which moves the replica first, or spread the instances"
+                    " over different nodes.",
+                )
     return None
 
 

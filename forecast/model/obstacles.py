@@ -96,6 +96,8 @@ def find_obstacles(
         pods = [pod.key for pod in fleet.pods_on(node.claim.node_name)]
         if node.skip_cause is not None and not node.drift:
             yield _skip_obstacle(node, node.skip_cause, pods)
+        elif node.load.missing_failover is not None and not node.drift:
+            yield _skip_obstacle(node, node.load.missing_failover, pods)
         # A protection that ends before the node is due delays nothing, but a Job can run late.
         hazards = [
             each.hazard
@@ -144,7 +146,8 @@ def _skip_obstacle(node: SimulatedNode, cause: Cause, on_node: Collection[str]) 
     if cause.code == Reason.DRAIN_CANNOT_END:
         pods = node.load.held.keys()
     meaning = Meaning(causes.meaning(cause.code))
-    return Obstacle(node, cause.code, meaning, cause.detail, causes.advice(cause.code), pods)
+    advice = cause.advice or causes.advice(cause.code)
+    return Obstacle(node, cause.code, meaning, cause.detail, advice, pods)
 
 
 def _hazard_obstacle(

@@ -35,7 +35,7 @@ class Outlook:
 
 @dataclass(frozen=True, slots=True)
 class Timers:
-    """The times that are known without a simulation."""
+    """The times at which the waits of a NodePool can end."""
 
     surge_limits: Sequence[datetime]
     drain_limits: Sequence[datetime]
@@ -44,11 +44,13 @@ class Timers:
     """When the next node becomes due, or may be tried again."""
     stuck_workloads: frozenset[str]
     """The workloads that a drain in any NodePool still reserves although its time limit has passed."""
+    move_ends: Sequence[datetime]
+    """When each move in progress is expected to end. A move has no time limit of its own."""
 
     @property
     def phase_limits(self) -> Sequence[datetime]:
-        """When the phase of each rotation in progress reaches its time limit."""
-        return [*self.surge_limits, *self.drain_limits]
+        """When the phase of each rotation in progress reaches its time limit, or is expected to end."""
+        return [*self.surge_limits, *self.move_ends, *self.drain_limits]
 
 
 def outlook_of(

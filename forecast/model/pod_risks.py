@@ -256,6 +256,10 @@ def _one_node_risks(fleet: Fleet, workload: Workload, comparison: Comparison) ->
         each.has_role_pdb or any(pdb.allowed < len(ready) for pdb in each.budgets) for each in ready
     ):
         return
+    # A move takes the Pods off the node one after the other.
+    rotation = next((m.drain.life.rotation for m in comparison.expected.moves[workload]), None)
+    if rotation is not None and rotation.move is not None and pod.key in rotation.move.pods:
+        return
     protection = comparison.protections[workload]
     if claim is not None and not (protection.keeps_last or protection.rolls):
         detail = f"is on the node that has all {len(ready)} Ready Pods of {workload.title}"

@@ -52,7 +52,8 @@ class RotationProgress:
     bound: timedelta | None
     """The time limit of the phase: ``readyTimeout`` for a surge, ``terminationGracePeriod`` for a drain.
 
-    None means that there is no known limit. A pre-pull and a deregistration extend the limit of a surge.
+    None means that there is no known limit, as in a move. A pre-pull and a deregistration extend the limit
+    of a surge.
     """
     early: bool = False
     """Whether the rotation started before the node was due, because of ``rotateAhead``."""
@@ -142,6 +143,7 @@ def pool_status_of(
         [each.until for each in queue.safety.verifications],
         queue.next_due,
         stuck_workloads(fleet, now),
+        _ends_of_moves(rotations, nodes),
     )
     outlook = outlook_of(last_lane, governed, decision, remaining, timers)
     closed = tuple(closed_nodes_of(fleet, obs, policy))
@@ -173,7 +175,13 @@ def _decision_of(fleet: Fleet, obs: Observation) -> Decision:
     if obs.pool.health_unknown is not None and obs.lane.anchor is None:
         reported = f"The hook server reports: {obs.pool.health_unknown.message}"
         return Decision(Step.IDLE, Reason.HEALTH_UNKNOWN, reported)
-    return decide(obs, fleet)
+    decision = decide(obs, fleet)
+    # Only the hook server can tell that a move is complete, because the input may lack Pods.
+    if decision.step is Step.DELETE and any(
+        c.is_moving for c in obs.claims if c.name == decision.claim
+    ):
+        return Decision(Step.MOVE_PODS, Reason.MOVING_PODS)
+    return decision
 
 
 def _paused_until(pool: Pool, now: datetime) -> datetime | None:
@@ -248,6 +256,15 @@ def _time_limits(
     ]
 
 
+def _ends_of_moves(
+    rotations: Sequence[RotationProgress], nodes: Sequence[SimulatedNode]
+) -> list[datetime]:
+    """Return when each move in progress is expected to lead to the deletion of its node."""
+    moving = {each.rotation.claim.name for each in rotations if each.rotation.is_moving}
+    attempts = (node.attempts[0] for node in nodes if node.claim.name in moving and node.attempts)
+    return [attempt.deleted for attempt in attempts if attempt.deleted is not None]
+
+
 def _describe_blocked_drains(
     fleet: Fleet, obs: Observation, rotations: Sequence[RotationProgress]
 ) -> Iterator[str]:
@@ -269,6 +286,8 @@ def _describe_skipped_nodes(pool: Pool, remaining: Sequence[SimulatedNode]) -> I
         # A node that is being deleted needs no rotation any more.
         if node.skip_cause is not None and not node.claim.deleting:
             yield _describe_skip(node.claim, node.skip_cause, pool)
+        elif (cause := node.load.missing_failover) is not None and not node.claim.deleting:
+            yield f"{_describe_skip(node.claim, cause, pool)} {cause.advice}"
 
 
 def _describe_failed_attempts(obs: Observation) -> Iterator[str]:
@@ -284,6 +303,9 @@ def _describe_failed_attempts(obs: Observation) -> Iterator[str]:
 
 def _describe_waiting_nodes(queue: _QueueStatus, decision: Decision) -> Iterator[str]:
     for claim, blocker in queue.waiting:
+        # The status describes the returns and the missing permissions once.
+        if blocker.reason in {Reason.WAITING_AFTER_RETURN, Reason.MOVE_NOT_PERMITTED}:
+            continue
         text = f"NodeClaim {claim.name}: {blocker.detail}"
         # The status shows the decision's detail already.
         if blocker.detail and text != decision.detail:
@@ -301,6 +323,9 @@ def _rotation_status(
     fleet: Fleet, active: ActiveRotation, policy: Policy | None, now: datetime
 ) -> RotationProgress:
     pull = pre_pull_status_of(fleet, policy, active.claim)
+    if active.is_moving:
+        began = now if active.move is None else active.move.started
+        return RotationProgress(active, Phase.MOVING, elapsed(began, now), None, pre_pull=pull)
     if active.deleted is None:
         claim = active.claim
         since = active.deregistered

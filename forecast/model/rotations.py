@@ -9,10 +9,14 @@ from functools import partial
 
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
+from forecast.model.hazards import without_unready_pods
 from forecast.model.lives import NodeLives
+from forecast.model.move_pace import MovablePods
+from forecast.model.move_terms import MoveTerms, terms_of_move
 from forecast.model.pool_model import PoolModel
-from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
+from forecast.model.simulated_node import Attempt, Cause, NodeLoad, SimulatedNode
 from hooks.rotation.checks.candidate import Candidate
+from hooks.rotation.checks.move_checks import has_failed_before
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
@@ -37,7 +41,7 @@ class Rotations:
             self._resume(by_name[rotation.claim.name], rotation)
             successor = by_name.get(rotation.successor.name) if rotation.successor else None
             if successor is not None and successor.claim.created >= rotation.start:
-                successor.load = by_name[rotation.claim.name].load.after_move()
+                successor.load = _inherited(by_name[rotation.claim.name].load, successor.load)
         for lane in obs.pool.active_lanes:
             if lane.delete_decided and lane.anchor not in by_name:
                 model.state.lanes[lane.number] = Lane(
@@ -56,8 +60,18 @@ class Rotations:
             # The search has taken the node in place of an early one that is skipped.
             model.mark_if_early(node, now)
         node.cause = model.delays.why_waited(node, now) if mode is Mode.FALLBACK else None
-        attempt = model.attempts.predict_new(node, mode, now)
-        if move is not None and move.canary:
+        is_canary = move is not None and move.canary
+        terms = None
+        if node.load.movable is not None:
+            has_failed = bool(candidate.situation.pool.returns_in_a_row) or has_failed_before(
+                candidate
+            )
+            scouts = is_canary or has_failed or model.canaries.is_untested(now)
+            terms = terms_of_move(
+                candidate.situation, node, now, is_canary=is_canary, scouts=scouts
+            )
+        attempt = model.attempts.predict_new(node, mode, now, terms)
+        if is_canary:
             attempt = replace(attempt, canary=True)
         lane = replace(
             candidate.situation.lane,
@@ -86,7 +100,20 @@ class Rotations:
         if model.attempts.is_cancelled(rotation):
             self._cancelled.add(node)
         lane = replace(lane, workloads=node.load.workloads, verifying=None)
-        self._start_attempt(node, lane, model.attempts.predict_in_progress(node, rotation))
+        terms = self._terms_in_progress(node, rotation)
+        self._start_attempt(node, lane, model.attempts.predict_in_progress(node, rotation, terms))
+
+    def _terms_in_progress(self, node: SimulatedNode, rotation: ActiveRotation) -> MoveTerms | None:
+        model = self._model
+        if rotation.move is not None:
+            is_canary = rotation.is_canary
+            scouts = rotation.move.scouts
+        else:
+            # The lane gets its record of the workloads only when the new node is Ready.
+            is_canary = rotation.is_canary or model.canaries.is_canary(node, model.now)
+            scouts = is_canary or model.canaries.is_untested(model.now)
+        situation = model.situation()
+        return terms_of_move(situation, node, rotation.start, is_canary=is_canary, scouts=scouts)
 
     def _start_attempt(self, node: SimulatedNode, lane: Lane, attempt: Attempt) -> None:
         """Start a rotation attempt: take the node out of the queue, and schedule the attempt's events."""
@@ -145,6 +172,8 @@ class Rotations:
             )
             model.state.last_failure_at = now
         lane = model.state.end_rotation(node)
+        if node.rotation is not None and model.policy.move_first:
+            self._record_replaced_pods(node, node.rotation)
         if node.rotation is None:
             if has_failed or is_cancelled:
                 self._lives.enqueue_when_due(node)
@@ -161,6 +190,17 @@ class Rotations:
             self._verify(lane.number, replace(lane.moving, workloads=()), now, rested)
         model.schedule_sync(self._next_sync_after(node.rotation))
         model.wake_waiting_pools()
+
+    def _record_replaced_pods(self, node: SimulatedNode, rotation: Attempt) -> None:
+        """Record that the node's Pods have Ready replacements, which other nodes may have waited for."""
+        model = self._model
+        if rotation.move is not None:
+            # The soak has begun before the drain.
+            model.canaries.record_new_node(node, rotation.move.end)
+        pods = () if node.generation else model.cluster.pods_on(node.claim.node_name)
+        if hung := frozenset(pod.key for pod in pods if not pod.ready):
+            for other in model.cluster.simulated_nodes.values():
+                other.load = without_unready_pods(other.load, hung, model.now)
 
     def _next_sync_after(self, rotation: Attempt | None) -> datetime:
         """Return when a sync can first change anything after an attempt has ended. Fewer syncs save time."""
@@ -189,3 +229,14 @@ class Rotations:
         if now < until:
             again = partial(self._verify, number, move, recovered, until)
             model.events.schedule_at(recovered if now < recovered else until, again)
+
+
+def _inherited(old: NodeLoad, own: NodeLoad) -> NodeLoad:
+    """Return the load of a successor that has the load ``own`` now, once it has all Pods of the old node."""
+    load = old.after_move()
+    if own.movable is None:
+        return load
+    # A move has already put some Pods there.
+    workloads = own.movable.workloads + (() if load.movable is None else load.movable.workloads)
+    moved = tuple(dict.fromkeys((*load.moved, *own.moved)))
+    return replace(load, moved=moved, movable=MovablePods(workloads))

@@ -9,6 +9,7 @@ from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
+from forecast.model.move_status import ReturnedNode, returned_nodes_of
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
 from hooks.rotation.checks.hazards import queued_for
@@ -51,6 +52,9 @@ class SafetyStatus:
     skipped: Sequence[SkippedNode] = ()
     drift_loop: DriftLoop | None = None
     broken: Sequence[Broken] = ()
+    returned: Sequence[ReturnedNode] = ()
+    move_problem: str = ""
+    """What the user must change so that the hook server may move Pods, or empty."""
 
 
 def safety_status_of(
@@ -64,6 +68,8 @@ def safety_status_of(
         tuple(_skipped_nodes(policy, waiting, obs.now, halted=halt is not None)),
         drift_loop_of(obs.pool, policy, obs.now),
         tuple(broken_workloads_of(fleet, obs.pool)),
+        tuple(returned_nodes_of(fleet, obs.pool, policy, obs.now)),
+        obs.pool.move_problem if policy.move_first else "",
     )
 
 

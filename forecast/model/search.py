@@ -206,7 +206,7 @@ class _Candidate(Candidate):
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
         # The simulated usage leaves out the successors that exist beside their old nodes.
         running = self.situation.running if self.mode is Mode.SURGE else ()
-        beside = [e.claim for e in running if not (e.awaits_successor or e.lane.delete_decided)]
+        beside = [e.claim for e in running if not (e.awaits_successor or e.claim.deleting)]
         # Without other surges, the usage is that of the snapshot, for which the answer is known.
         alone = self.life.load.exceeded_limits
         if alone or (obs is self.situation.obs and not beside):

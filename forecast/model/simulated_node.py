@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import Final, Literal
 
+from forecast.model.move_pace import MovablePods, PodTimes
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import ZERO
@@ -22,6 +23,9 @@ from hooks.rotation.policy.schedule import (
     expected_rotation_time,
     expected_wait_after_ready,
 )
+
+_DRAIN_AFTER_MOVE: Final = timedelta(minutes=1)
+"""How long Karpenter is assumed to take, at least, to remove a node whose Pods have been moved."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +67,15 @@ class Assumptions:
         limit = duration_or_none(grace)
         return self.drain if limit is None else min(self.drain, limit)
 
+    def drain_time_after(
+        self, move: PlannedMove | None, policy: Policy, grace: ParsedDuration
+    ) -> timedelta:
+        """Return what is left of :meth:`drain_time` after a move, which does most of a drain's work."""
+        usual = self.drain_time(policy, grace)
+        if move is None:
+            return usual
+        return max(usual - move.duration, min(usual, _DRAIN_AFTER_MOVE))
+
 
 @dataclass(frozen=True, slots=True)
 class Cause:
@@ -89,6 +102,8 @@ class ExpectedHazard:
     """Whether the node that takes over the Pod will have the same hazard."""
     is_estimate: bool = False
     """Whether ``until`` is the assumed end of a Job, which can turn out to be wrong."""
+    unready_pods: frozenset[str] = frozenset()
+    """The Pods that keep a PodDisruptionBudget closed, if their replacement by a move ends the hazard."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,15 +127,23 @@ class NodeLoad:
     """The workloads with Ready Pods that a drain moves, and whose recovery is verified afterwards."""
     job_wait: Reason | None = None
     """Why the node is skipped until the Pods that ``spec.jobs`` waits for end, or None if it runs none."""
+    movable: MovablePods | None = None
+    """The Pods that the MoveFirst strategy moves before the drain, or None if a rotation moves none."""
+    missing_failover: Cause | None = None
+    """Why each attempt to rotate the node is rolled back, if a database will not fail over."""
 
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
-        if self.jobs_end is None and not self.hazards:
+        movable = self.movable and self.movable.after_move
+        is_lasting = self.jobs_end is None and self.missing_failover is None and not self.hazards
+        if is_lasting and movable is self.movable:
             return self
         return replace(
             self,
             jobs_end=None,
             hazards=tuple(each for each in self.hazards if each.moves_with_pod),
+            movable=movable,
+            missing_failover=None,
         )
 
     @property
@@ -131,6 +154,26 @@ class NodeLoad:
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""
         return tuple(each.hazard for each in self.hazards if each.until is None or at < each.until)
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedMove:
+    """The part of an attempt in which noderotation evicts the old node's Pods, and awaits the new ones."""
+
+    start: datetime
+    end: datetime
+    """When the last replacement is Ready. The soak of a canary comes afterwards."""
+    counted_from: datetime
+    """The time from which the times in ``pods`` count. It is later than ``start`` for a move in progress."""
+    pods: Mapping[str, PodTimes]
+    """The Pods that the move has yet to evict, by ``namespace/name``."""
+    is_complete: bool
+    """False if the move is stopped, because its maintenance window has closed."""
+
+    @property
+    def duration(self) -> timedelta:
+        """The time from the first eviction until the last replacement is Ready."""
+        return self.end - self.start
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,11 +196,17 @@ class Attempt:
     closed: datetime | None = None
     """When the node is closed to new Pods for this attempt, or None if the node stays open."""
     ready_at: datetime | None = None
-    """When the new node is Ready, if a pre-pull or a deregistration then delays the delete."""
+    """When the new node is Ready, if a pre-pull, a deregistration or a move then delays the delete."""
     waits_from: datetime | None = None
     """From when only blocked Pods remain, so that the drain no longer counts against ``parallelism``."""
     trial: bool = False
     """Whether the NodePool is halted, and the rotation tries a changed revision on the failed node."""
+    move: PlannedMove | None = None
+
+    @property
+    def evicts_from(self) -> datetime | None:
+        """When the move or else the drain begins, or None if the attempt evicts no Pod."""
+        return self.deleted if self.move is None else self.move.start
 
 
 @dataclass(frozen=True, slots=True)

@@ -158,8 +158,12 @@ class CanaryPredictor:
 
     def is_canary(self, node: SimulatedNode, now: datetime) -> bool:
         """Return whether a rotation of ``node`` that starts at ``now`` must run alone."""
-        unproven = self._has_failed or self._proven is None or self._proven > now
+        unproven = self._has_failed or self.is_untested(now)
         return unproven and bool(node.load.moved) and self._policy.safety.enforce
+
+    def is_untested(self, now: datetime) -> bool:
+        """Return whether workloads have yet to prove the revision of the NodePool's new nodes."""
+        return self._proven is None or self._proven > now
 
     def record_new_node(self, node: SimulatedNode, ready_at: datetime) -> None:
         """Record that the Pods of ``node`` run on a new node from ``ready_at`` on."""

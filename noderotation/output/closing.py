@@ -63,9 +63,11 @@ def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
         span = "" if each.since is None else f" for {roughly(max(now - each.since, timedelta()))}"
         pods = join_first([f"Pod {pod}" for pod in each.pods])
         wait = f"Its rotation waits for {pods}." if pods else "Its Jobs have finished."
-        why = (
-            "It appears to be faulty, and is reopened when the halt ends." if each.faulty else wait
-        )
+        why = wait
+        if each.faulty:
+            why = "It appears to be faulty, and is reopened when the halt ends."
+        elif each.move is not None:
+            why = f"The move of NodeClaim {each.move} has closed it, and reopens it before it ends."
         lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {why}")
     return lines
 
@@ -94,6 +96,7 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
             "nodeClaim": each.claim,
             "since": each.since,
             "awaitedPods": list(each.pods),
+            **({} if each.move is None else {"closedFor": each.move}),
         }
         for each in status.closed
     ]

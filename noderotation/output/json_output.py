@@ -19,7 +19,7 @@ from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
-from noderotation.output import closing, words
+from noderotation.output import closing, move_first, words
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
@@ -118,6 +118,7 @@ def _attempt_fields(life: SimulatedNode, attempt: Attempt) -> JsonObject:
         "canary": attempt.canary,
         "lastChance": attempt.last_chance,
         **closing.attempt_fields(attempt),
+        **move_first.attempt_fields(attempt),
     }
 
 
@@ -184,6 +185,7 @@ def status_json(
                 **_safety_fields(status),
                 **_ahead_fields(status),
                 **closing.status_fields(status),
+                **move_first.status_fields(status),
                 "driftedNodes": outlook.drifted,
                 "driftFindings": [
                     {"code": f.code, "message": f.message} for f in outlook.findings()
@@ -209,6 +211,7 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "waiting": flight.lane.is_waiting,
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),
         **({} if until is None else {"deregisteringUntil": until}),
+        **move_first.rotation_fields(flight),
     }
 
 

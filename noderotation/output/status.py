@@ -20,7 +20,7 @@ from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import explain_halt
-from noderotation.output import closing, words
+from noderotation.output import closing, move_first, words
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.rollout import finish_sentence, karpenter_sentence
 from noderotation.wrapping import fit_lines, terminal_width
@@ -176,7 +176,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
     if pool.detail and traits.detail is Detail.NAME:
         cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"
-    elif pool.detail and not is_repeated:
+    elif pool.detail and not is_repeated and not move_first.repeats_detail(pool):
         yield f"{with_period(pool.detail)} {_next_step(pool)}".rstrip()
     skips = [words.skipped(node, now, UTC) for node in skipped]
     if is_only_pool or len(skips) <= _MAX_SKIPPED_AMONG_POOLS + 1:

@@ -10,6 +10,7 @@ from typing import Final
 
 from forecast.check_report import Row
 from forecast.model import causes
+from forecast.model.active_rotations import ActiveRotation
 from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
@@ -32,6 +33,7 @@ from hooks.rotation.policy.schedule import (
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
+from noderotation.output import move_first
 
 EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
@@ -164,6 +166,7 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo
         )
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
+    parts += move_first.move_phrase(rotation)
     if rotation.canary:
         parts.append("as the first test of a new image or template")
     if rotation.last_chance:
@@ -299,6 +302,7 @@ def assumed_for(pool: PoolPlan, assumed: Assumptions) -> str:
         f"{format_human_duration(policy.cooldown_after)} after each rotation. The plan assumes"
         f" {format_human_duration(assumed.surge_time(policy))} to provision a node and"
         f" {format_human_duration(drain)} to drain a node."
+        + move_first.plan_assumption(pool)
         + _pre_pull_assumption(policy)
         + (
             f" Each drain first waits {format_human_duration(delay)} for load balancers."
@@ -366,11 +370,14 @@ def doing(pool: PoolStatusReport, time_zone: tzinfo) -> str:
         text += f" until {local(pool.next_edge, time_zone, '%a %d %b %H:%M')}"
     # The page describes a halt in a finding of its own.
     has_detail = pool.detail and pool.reason is not Reason.HALTED
+    has_detail = has_detail and not move_first.repeats_detail(pool)
     return causes.as_sentence(text) + (f" {causes.with_period(pool.detail)}" if has_detail else "")
 
 
 def underway(rotation: RotationProgress) -> str:
     """Describe a rotation in progress: the old NodeClaim, the phase, the elapsed time and the successor."""
+    if rotation.rotation.is_moving:
+        return f"{move_first.describe_move(rotation)} {_describe_successor(rotation.rotation)}"
     flight, elapsed = rotation.rotation, roughly(rotation.elapsed)
     limit = (
         "with no time limit"
@@ -387,6 +394,11 @@ def underway(rotation: RotationProgress) -> str:
         activity = "has been waiting for its replacement node"
     else:
         activity = "has been waiting for its drain to start"
+    successor = _describe_successor(flight)
+    return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
+
+
+def _describe_successor(flight: ActiveRotation) -> str:
     if flight.lane.mode is not Mode.SURGE:
         successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
     elif flight.successor is not None:
@@ -402,11 +414,12 @@ def underway(rotation: RotationProgress) -> str:
         )
     elif flight.lane.is_waiting:
         successor += " The drain only waits for its remaining Pods, so unrelated nodes are rotated."
-    return f"NodeClaim {flight.claim.name} {activity} for {elapsed}, {limit}. {successor}"
+    return successor
 
 
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
-    """Yield a line for each pending verification and broken workload, for a trial and for a drift loop."""
+    """Yield a line for each pending verification, broken workload and return, and for other failures."""
+    yield from move_first.status_lines(pool)
     if pool.safety.halt is not None and pool.safety.halt.trial:
         yield describe_trial(pool.safety.halt)
     yield from map(describe_broken, pool.safety.broken)

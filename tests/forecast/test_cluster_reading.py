@@ -237,6 +237,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "pools",
         "placeholder",
         "placeholder_rejection",
+        "move_refusals",
         "pod_events",
         "services",
         "endpoint_nodes",

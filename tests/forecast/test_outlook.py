@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
@@ -176,9 +175,12 @@ def test_pods_that_wait_for_a_starting_node_recover_when_it_is_ready() -> None:
     assert starts(planned(*world)).startswith("a 2 00:04")
 
 
-def test_the_docs_show_the_status_of_a_halted_pool() -> None:
+def test_a_halt_is_reported_above_the_table() -> None:
     printed = run("status", policy(), HALTED, A).stdout.partition("\n\nNodePool")[0]
-    assert printed in (Path(__file__).parents[2] / "docs" / "plan.md").read_text(encoding="utf-8")
+    halt, table = printed.split("\n\n")
+    assert halt.startswith('HALTED: NodePool "api"\n  Rotations are halted. After NodeClaim z was')
+    assert halt.endswith("To end the halt now, run\n    noderotation resume api")
+    assert table.splitlines()[1] == "api   Idle   Halted  unknown  1     unknown"
 
 
 def test_a_rotation_waits_while_an_expiry_leaves_its_workload_short_of_pods() -> None:

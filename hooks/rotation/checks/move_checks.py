@@ -18,6 +18,7 @@ from hooks.rotation.move.retries import (
     window_ended_until,
 )
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.timetable import last_start
 
 
 def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
@@ -28,7 +29,10 @@ def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | 
     at = claim.started_at if isinstance(claim.started_at, datetime) else situation.now
     if is_in_last_window(situation.timetable, claim, at):
         return None
-    return StartBlocker(Reason.MOVE_NOT_PERMITTED, detail=problem)
+    calendar = situation.timetable.calendar
+    last = last_start(situation.policy, claim)
+    until = calendar.few_left_from(last, 1) if last < calendar.end else None
+    return StartBlocker(Reason.MOVE_NOT_PERMITTED, until, problem)
 
 
 def returns_have_not_ended_the_window(situation: PoolSituation) -> StartBlocker | None:

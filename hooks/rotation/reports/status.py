@@ -52,6 +52,7 @@ class Phase(StrEnum):
 
     IDLE = "Idle"
     SURGING = "Surging"
+    MOVING = "Moving"
     DRAINING = "Draining"
 
 

@@ -1,0 +1,110 @@
+"""Read from a snapshot which Pods the MoveFirst strategy moves off a node, and how fast they start."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+from statistics import median_low
+from typing import Final
+
+from forecast.model.evictions import POD_START
+from forecast.model.fleet import Fleet
+from forecast.model.move_pace import MovablePods, MovableWorkload
+from hooks.rotation.checks.drain_blockers import pdbs_after_failover
+from hooks.rotation.health.recovery import MAX_STARTUP
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
+from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.move.movable import hung_pods, movable_pods
+from hooks.rotation.move.plan import plan_workloads
+from hooks.rotation.move.progress import read_members, read_progress
+
+_POD_STOP: Final = timedelta(seconds=10)
+"""How long an evicted Pod is assumed to take to stop, unless its grace period is shorter."""
+_MAX_SAMPLE: Final = 15
+"""The number of a workload's Pods whose start times are looked at."""
+
+
+def movable_pods_of(
+    fleet: Fleet, safety: Safety, claim: Claim, held: Container[str], now: datetime
+) -> MovablePods | None:
+    """Return what a move has yet to take off the node, or None if a rotation would move nothing.
+
+    ``held`` names the Pods that can never be evicted.
+    """
+    on_node = fleet.pods_on(claim.node_name)
+    budgets = pdbs_after_failover(fleet, safety, on_node)
+    pods = [pod for pod in movable_pods(on_node, now) if pod.key not in held]
+    # A Pod that is not Ready now is assumed to stay so.
+    patience = safety.recovery_timeout
+    later = add_clamped(now, patience)
+    hung = {pod.key: pod for pdb in budgets for pod in hung_pods(on_node, pdb, patience, later)}
+    in_order = [*hung.values(), *pods]
+    if isinstance(claim.move, MoveState):
+        return MovablePods(tuple(_continued(fleet, claim, claim.move, in_order, budgets, now)))
+    records = plan_workloads(fleet, pods, patience, (), now)
+    workloads = tuple(_workload(fleet, claim, each, in_order, budgets) for each in records)
+    return MovablePods(workloads) if workloads else None
+
+
+def _continued(
+    fleet: Fleet,
+    claim: Claim,
+    move: MoveState,
+    pods: Sequence[Pod],
+    budgets: Sequence[Budget],
+    now: datetime,
+) -> Iterator[MovableWorkload]:
+    """Yield the workloads of a move in progress, with the replacements that are already on their way."""
+    for progress in read_progress(fleet, move, claim.node_name, now):
+        # The graceful drain keeps the old Pod until the awaited one is Ready.
+        left = () if progress.is_restarted and progress.outstanding else pods
+        workload = _workload(fleet, claim, progress.record, left, budgets)
+        waited = now - (progress.record.since or now)
+        rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
+        awaited = (rest,) * progress.outstanding
+        yield replace(workload, awaited=awaited, replaced=tuple(progress.working))
+
+
+def _workload(
+    fleet: Fleet,
+    claim: Claim,
+    record: MovingWorkload,
+    pods: Sequence[Pod],
+    budgets: Sequence[Budget],
+) -> MovableWorkload:
+    """Return the workload of ``record`` with those of ``pods`` that belong to it."""
+    members = read_members(fleet, record.workload, (claim.node_name,)).pods
+    keys = {member.key for member in members if member.node_name == claim.node_name}
+    own = tuple(pod for pod in pods if pod.key in keys)
+    covering = {pod.key: [pdb for pdb in budgets if pdb_selects_pod(pdb, pod)] for pod in own}
+    return MovableWorkload(record, own, _time_to_replace(members), covering)
+
+
+def _time_to_replace(members: Sequence[Pod]) -> timedelta:
+    """Return the time from the eviction of one of a workload's Pods until the move sees its replacement."""
+    known = [time for time in map(_start_time, members[:_MAX_SAMPLE]) if time is not None]
+    # A Pod that was unready for a moment looks like one that has started slowly, so the median counts.
+    time = median_low(known) if known else POD_START
+    # Only a ReplicaSet creates the new Pod before the old one has stopped.
+    if members and members[0].controller_kind != "ReplicaSet":
+        time += min(members[0].grace, _POD_STOP)
+    return time + SHORT_RESYNC_DELAY
+
+
+def _start_time(pod: Pod) -> timedelta | None:
+    """Return how long the Pod took to become Ready once it had a node, or None if that is unknown."""
+    # A moved Pod does not have to wait for a node, as the Pod's predecessor may have had to.
+    began = pod.started or pod.created
+    if (
+        not pod.ready
+        or not isinstance(began, datetime)
+        or not isinstance(pod.ready_since, datetime)
+    ):
+        return None
+    took = pod.ready_since - began
+    return took if ZERO <= took <= MAX_STARTUP else None

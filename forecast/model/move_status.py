@@ -1,0 +1,86 @@
+"""Collect the moves that went back in one NodePool, for ``noderotation status``, ``plan`` and the page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+from forecast.model.causes import with_period
+from forecast.model.fleet import Fleet
+from forecast.wording import local
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.move.retries import next_attempt_at, returns_of_workloads, window_ended_until
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.state.workloads import workloads_on
+
+
+@dataclass(frozen=True, slots=True)
+class ReturnedNode:
+    """A node that is still in service because its move went back."""
+
+    claim: Claim
+    last: Return
+    count: int
+    """The number of the node's moves that have gone back."""
+    expires: datetime | None
+    next_attempt: datetime | None
+    """The earliest start of the next attempt, or None if no window is left before the node expires."""
+
+    @property
+    def description(self) -> str:
+        """Sentences with the cause, the node's expiry and the next attempt."""
+        times = "" if self.count == 1 else f" {self.count} times, last"
+        outlook = "No maintenance window is left for another attempt."
+        if self.next_attempt is not None:
+            outlook = f"The next attempt can start on {local(self.next_attempt, UTC)}."
+        sentences = (
+            f"The move of NodeClaim {self.claim.name} went back{times} on {local(self.last.at, UTC)}.",
+            self.last.cause,
+            describe_expiry(self.claim),
+            outlook,
+        )
+        return " ".join(filter(None, sentences))
+
+
+def describe_expiry(claim: Claim) -> str:
+    """Return a sentence that says how much time is left to fix the cause of a return."""
+    expiry = deadline(claim)
+    if expiry is None:
+        return f"Node {claim.node_name} never expires."
+    return f"Karpenter expires Node {claim.node_name} on {local(expiry, UTC)}."
+
+
+def describe_problem(problem: str) -> str:
+    """Return sentences about a NodePool whose ``move-check`` annotation reports ``problem``."""
+    return f"Nodes are rotated only in their last window, as with Surge. {with_period(problem)}"
+
+
+def return_advice(pool: str) -> str:
+    """Return what the user can do after a move in the NodePool has gone back."""
+    return f"Fix the cause. To try again sooner, run `noderotation resume {pool}`."
+
+
+def returned_nodes_of(
+    fleet: Fleet, pool: Pool, policy: Policy, now: datetime
+) -> Iterator[ReturnedNode]:
+    """Yield the NodePool's nodes whose moves went back, in the order of their first returns."""
+    if not policy.move_first or not pool.returns.moves:
+        return
+    timetable = Timetable(policy, pool, now)
+    for name in dict.fromkeys(each.claim for each in pool.returns.moves):
+        claim = fleet.claim(name)
+        if claim is None or claim.deleting:
+            continue
+        own = pool.returns.of_claim(name)
+        of_workloads = returns_of_workloads(fleet.pools(), workloads_on(fleet, claim.node_name))
+        waits = (next_attempt_at(timetable, claim, each) for each in (own, *of_workloads))
+        opens = timetable.calendar.first_open(max(now, window_ended_until(timetable, pool), *waits))
+        expiry = deadline(claim)
+        next_attempt = opens if opens < (expiry or NEVER) else None
+        yield ReturnedNode(claim, own[-1], len(own), expiry, next_attempt)

@@ -1,0 +1,70 @@
+"""Predict whether a rotation with the MoveFirst strategy moves Pods, and how that move ends."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from forecast.model.move_pace import MovablePods
+from forecast.model.simulated_node import PlannedMove, SimulatedNode
+from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.reason_traits import Harm
+from hooks.rotation.move.retries import is_in_last_window
+from hooks.rotation.move_context import OVERTIME
+
+
+@dataclass(frozen=True, slots=True)
+class MoveTerms:
+    """What is known about a move before the new node is Ready."""
+
+    pods: MovablePods
+    scouts: bool
+    soak: timedelta
+    """How long the old node is kept after all Pods have been replaced."""
+    patience: timedelta
+    """How long the move tries to evict a Pod whose eviction is refused."""
+    window_closes: datetime
+    """When the maintenance window closes, or NEVER if the move may ignore that."""
+
+
+def terms_of_move(
+    situation: Situation, node: SimulatedNode, start: datetime, *, is_canary: bool, scouts: bool
+) -> MoveTerms | None:
+    """Return the terms for the move of an attempt that begins at ``start``, or None if it moves no Pod."""
+    policy = situation.policy
+    if not policy.move_first or node.load.movable is None:
+        return None
+    calendar = situation.timetable.calendar
+    closes = calendar.window_over(start)
+    overdue = add_clamped(closes, OVERTIME)
+    # A node with a hazard is rotated only on its last chance.
+    has_hazard = bool(node.load.hazards_at(start))
+    is_last_chance = has_hazard or is_in_last_window(situation.timetable, node.claim, start)
+    if is_last_chance or calendar.first_open(overdue) <= overdue:
+        closes = NEVER
+    soak = policy.safety.canary_soak if is_canary else ZERO
+    return MoveTerms(node.load.movable, scouts, soak, policy.safety.recovery_timeout, closes)
+
+
+def predict_move(
+    node: SimulatedNode, terms: MoveTerms, now: datetime, record: MoveState | None = None
+) -> PlannedMove:
+    """Return the move that begins at ``now``, or the rest of the one that ``record`` describes."""
+    movable = terms.pods
+    start = now if record is None else min(record.started, now)
+    refused = movable.keys.intersection(
+        hazard.pod
+        for hazard in node.load.hazards_at(now)
+        if hazard.reason.traits.harm is Harm.REFUSED
+    )
+    gone = {key for attempt in node.attempts if attempt.move for key in attempt.move.pods}
+    whole = movable.timing(scouts=terms.scouts, without=refused | gone)
+    timing = whole.until(add_clamped(max(terms.window_closes, start), OVERTIME) - now)
+    end = add_clamped(now, timing.duration)
+    if refused:
+        end = max(end, add_clamped(start, terms.patience))
+    if record is not None and record.recovered is not None and not timing.duration:
+        end = record.recovered
+    return PlannedMove(start, end, now, timing.pods, is_complete=timing is whole)

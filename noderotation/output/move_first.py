@@ -1,0 +1,125 @@
+"""Build the sentences and JSON fields about the moves and returns of the MoveFirst strategy.
+
+A NodePool with another strategy gets neither.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from forecast.model.active_rotations import ActiveRotation
+from forecast.model.move_status import describe_expiry, describe_problem, return_advice
+from forecast.model.plan import PoolPlan
+from forecast.model.pool_status import PoolStatusReport, RotationProgress
+from forecast.model.simulated_node import Attempt
+from forecast.wording import counted, roughly
+from hooks.rotation.model.reasons import Reason
+
+
+def describe_move(progress: RotationProgress) -> str:
+    """Describe a rotation that moves the old node's Pods, or sends them back."""
+    rotation = progress.rotation
+    claim = rotation.claim
+    move = rotation.move
+    subject = f"The move of NodeClaim {claim.name}"
+    if rotation.is_stopping:
+        return f"{subject} is being stopped. noderotation keeps Node {claim.node_name}."
+    if move is None:
+        return f"{subject} is about to begin."
+    if move.returned is not None:
+        sentences = (
+            f"{subject} is going back: noderotation sends the failed Pods back to the old node.",
+            move.cause,
+            describe_expiry(claim),
+        )
+        return " ".join(filter(None, sentences))
+    text = (
+        f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
+        f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} moved."
+    )
+    if move.awaited:
+        text += f" noderotation is waiting for {move.awaited}."
+    return text
+
+
+def status_lines(status: PoolStatusReport) -> Iterator[str]:
+    """Yield what keeps the NodePool from moving Pods, and a line for each node whose move went back."""
+    if status.safety.move_problem:
+        yield describe_problem(status.safety.move_problem)
+    # The description of a rotation has its own return.
+    rotations = (each.rotation for each in status.rotations)
+    returning = {each.claim.name for each in rotations if each.move and each.move.returned}
+    returned = [each for each in status.safety.returned if each.claim.name not in returning]
+    yield from (each.description for each in returned)
+    if returned:
+        yield return_advice(status.pool)
+
+
+def repeats_detail(status: PoolStatusReport) -> bool:
+    """Return whether the lines about the NodePool's moves already say what its reason's detail says."""
+    if status.reason is Reason.WAITING_AFTER_RETURN:
+        # A node can also wait because one of its workloads has failed on another node.
+        returned = (f"NodeClaim {each.claim.name}:" for each in status.safety.returned)
+        return status.detail.startswith(tuple(returned))
+    return status.reason in {Reason.MOVING_PODS, Reason.RETURNING, Reason.MOVE_NOT_PERMITTED}
+
+
+def status_fields(status: PoolStatusReport) -> dict[str, object]:
+    """Return the members of a NodePool's status that list its returns, and say why no Pod may be moved."""
+    if status.policy is None or not status.policy.move_first:
+        return {}
+    returns = [
+        {
+            "nodeClaim": each.claim.name,
+            "node": each.claim.node_name,
+            "returnedAt": each.last.at,
+            "count": each.count,
+            "cause": each.last.cause or None,
+            "expiresAt": each.expires,
+            "nextAttemptAt": each.next_attempt,
+        }
+        for each in status.safety.returned
+    ]
+    return {"returns": returns, "moveProblem": status.safety.move_problem or None}
+
+
+def rotation_fields(rotation: ActiveRotation) -> dict[str, object]:
+    """Return the member of a rotation in progress that describes its move, if one has begun."""
+    move = rotation.move
+    if move is None:
+        return {}
+    fields = {
+        "start": move.started,
+        "movedPods": move.moved_pods,
+        "totalPods": move.total_pods,
+        "awaited": move.awaited or None,
+        "returnedAt": move.returned,
+        "cause": move.cause or None,
+    }
+    return {"move": fields}
+
+
+def attempt_fields(attempt: Attempt) -> dict[str, object]:
+    """Return the member of a planned attempt that says when its Pods are moved, if any are."""
+    move = attempt.move
+    if move is None:
+        return {}
+    return {"move": {"start": move.start, "end": move.end, "pods": len(move.pods)}}
+
+
+def move_phrase(attempt: Attempt) -> Iterator[str]:
+    """Yield a phrase with the length of a planned rotation's move, if the rotation has one."""
+    if attempt.move is not None:
+        yield f"with a move of {roughly(attempt.move.duration)}"
+
+
+def plan_assumption(pool: PoolPlan) -> str:
+    """Return a sentence about the NodePool's longest planned move, with a space before it, or ""."""
+    moves = [each.move for life in pool.lives for each in life.attempts if each.move]
+    if not moves:
+        return ""
+    longest = roughly(max(each.duration for each in moves))
+    return (
+        f" Going by the Pods' last start times, a move takes up to {longest}, which counts towards the"
+        " time to drain a node."
+    )

@@ -1,0 +1,295 @@
+"""Tests what ``plan``, ``status``, ``check`` and ``suggest`` say about the MoveFirst strategy."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Any
+
+import pytest
+
+from hooks.protocol.core import parse_pod
+from hooks.rotation.model.durations import parse_duration
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns
+from hooks.rotation.model.records import Workload
+from hooks.rotation.state.records import to_annotation
+from hooks.rotation.state.workloads import workloads_of
+from tests.forecast.dumps import (
+    NOW,
+    Object,
+    at,
+    budget,
+    node,
+    ours,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+    starts,
+)
+from tests.forecast.test_status import status
+from tests.forecast.test_suggest import limited, nodes, settings, suggested
+
+MOVE_FIRST = policy(strategy="MoveFirst")
+CAUSE = "The new Pod of ReplicaSet shop/web-5d8 was not Ready on Node new after 15m."
+PROBLEM = "The hook server may not evict Pods. Apply manifests/move-first"
+PROVEN = (node("new", "330h"), pod("other", "new"))
+"""A node whose Pod has tested the NodePool's revision, so that no rotation is a canary."""
+WEB = MovingWorkload(Workload("shop", "ReplicaSet", "web-5d8", 3), "key", pods=3, left=2, limit=900)
+MOVE = MoveState(
+    NOW - timedelta(minutes=2),
+    "new",
+    (replace(WEB, since=NOW - timedelta(minutes=2), awaits_replacement=True),),
+    awaited="Pod shop/web-new-0 of ReplicaSet shop/web-5d8 to become Ready",
+)
+
+
+def pods(app: str, on: str, count: int, start: str | None = "58s", age: str = "1h") -> list[Object]:
+    """Return Pods that took ``start`` to become Ready, or for None, that are not Ready."""
+    made = [pod(app, on) for _ in range(count)]
+    created = NOW - parse_duration(age)
+    changed = created + parse_duration(start or "0s")
+    for number, each in enumerate(made):
+        each["metadata"] |= {"name": f"{app}-{on}-{number}", "creationTimestamp": at(f"-{age}")}
+        each["status"]["conditions"] = [
+            {
+                "type": "Ready",
+                "status": str(start is not None),
+                "lastTransitionTime": f"{changed:%FT%TZ}",
+            }
+        ]
+    return made
+
+
+def counted(pdb: Object, allowed: int, healthy: int) -> Object:
+    """Return the PDB with the status that it has if all its Pods are Ready."""
+    numbers = {
+        "currentHealthy": healthy,
+        "expectedPods": healthy,
+        "desiredHealthy": healthy - allowed,
+    }
+    return pdb | {"status": {"disruptionsAllowed": allowed, **numbers}}
+
+
+def minutes(start: str, end: str) -> float:
+    return (datetime.fromisoformat(end) - datetime.fromisoformat(start)) / timedelta(minutes=1)
+
+
+def move_minutes(rotation: Any) -> float:
+    return minutes(rotation["move"]["start"], rotation["move"]["end"])
+
+
+def prose(command: str, *objects: Object) -> str:
+    return " ".join(run(command, *objects).stdout.split())
+
+
+def moving(
+    move: MoveState | str = MOVE, *, new_marks: Object | None = None, **marks: str
+) -> list[Object]:
+    """Return a cluster in which one of three Pods has left Node a, and is starting on Node new."""
+    lane = ours(
+        active_rotation="a",
+        active_rotation_state="draining",
+        draining_at=at("-2m"),
+        moves_first="true",
+        workloads=",".join(workloads_of([parse_pod(pod("web", "a"))], ())),
+        **marks,
+    )
+    record = move if isinstance(move, str) else to_annotation(move)
+    own = ours(state="moving", started_at=at("-5m"), surge_claim="new", move=record)
+    return [
+        policy("00:00-04:00", strategy="MoveFirst"),
+        pool(marks=lane),
+        node("a", "40h", marks=own),
+        node("new", "335h56m", marks=new_marks),
+        *pods("web", "a", 2, "178s"),
+        *pods("web", "new", 1, None, age="2m"),
+        budget("other"),
+    ]
+
+
+def returns(*entries: tuple[str, str]) -> str:
+    """Return the ``returns`` annotation for NodeClaims and the times at which their moves went back."""
+    moves = (Return(name, name, NOW + parse_duration(ago), cause=CAUSE) for name, ago in entries)
+    return to_annotation(Returns(tuple(moves)))
+
+
+@pytest.mark.parametrize(
+    ("load", "length"),
+    [
+        (pods("web", "a", 3), 3),
+        (pods("web", "a", 3) + pods("api", "a", 2), 3),
+        (pods("web", "a", 9) + pods("web", "elsewhere", 7), 3),
+        ([*pods("web", "a", 9), *pods("web", "elsewhere", 7), counted(budget("web", 2), 2, 16)], 5),
+        (pods("web", "a", 1, "598s"), 10),
+        (pods("web", "a", 1, "50m") + pods("web", "elsewhere", 2), 1),
+    ],
+    ids=["in-turn", "side-by-side", "a-quarter", "pdb", "slow-start", "once-unready"],
+)
+def test_the_length_of_a_move_follows_the_pace(load: list[Object], length: int) -> None:
+    (rotation,) = planned(MOVE_FIRST, pool(), node("a", "40h"), *PROVEN, *load)["rotations"]
+    assert (rotation["move"]["start"], move_minutes(rotation)) == (at("2h5m"), length)
+    assert rotation["drainStart"] == rotation["move"]["end"]
+    # The move counts towards the ten minutes that a drain is assumed to take.
+    assert minutes(at("2h5m"), rotation["end"]) == max(length + 1, 10)
+
+
+def test_a_canary_sends_a_scout_and_keeps_the_old_node_for_the_soak() -> None:
+    old = node("a", "40h")
+    old["items"][0]["status"]["conditions"] = [
+        {"type": kind, "status": "True"} for kind in ("Ready", "Drifted")
+    ]
+    held = pool(disruption={"budgets": [{"nodes": "0"}]})
+    world = (MOVE_FIRST, held, old, *pods("web", "a", 1), *pods("api", "a", 1))
+    (rotation,) = planned(*world)["rotations"]
+    assert (rotation["canary"], move_minutes(rotation)) == (True, 2)
+    assert minutes(rotation["move"]["end"], rotation["drainStart"]) == 5
+    assert "with a move of 2m" in prose("plan --all --for 3d", *world)
+    assert "Pods are moved: 02:05 to 02:07" in prose("plan -o html --for 3d", *world)
+
+
+def test_a_move_stops_an_hour_after_its_window_and_the_next_one_takes_the_rest() -> None:
+    slow = pods("web", "a", 4, "2398s")
+    plan = planned(MOVE_FIRST, pool(), node("a", "40h"), *PROVEN, *slow)
+    (stopped,), (rotation,) = plan["failedAttempts"], plan["rotations"]
+    assert (stopped["move"]["pods"], stopped["end"]) == (3, at("4h5m"))
+    assert (rotation["start"], rotation["move"]["pods"]) == (at("26h"), 1)
+
+
+def test_replicas_on_one_node_go_down_with_surge_but_not_with_a_move() -> None:
+    world = (pool(), node("a", "40h"), *PROVEN, *pods("web", "a", 2))
+    surge, move = (planned(rules, *world) for rules in (policy(), MOVE_FIRST))
+    assert (len(surge["outages"]), len(move["outages"])) == (1, 0)
+    codes = [{each["code"] for each in plan["findings"]} for plan in (surge, move)]
+    assert codes[0] - codes[1] == {"ReplicasOnOneNode"}
+
+
+def test_a_move_in_progress_is_shown_and_followed() -> None:
+    closed = ours(closed_for="a", closed_at=at("-1m"))
+    world = moving(replace(MOVE, closed=("new",)), new_marks=closed)
+    shown = status(*world)
+    assert (shown["phase"], shown["reason"], shown["nextEdge"]) == (
+        "Moving",
+        "MovingPods",
+        at("7m"),
+    )
+    assert shown["rotations"][0]["move"] == {
+        "start": at("-2m"),
+        "movedPods": 1,
+        "totalPods": 3,
+        "awaited": MOVE.awaited,
+        "returnedAt": None,
+        "cause": None,
+    }
+    assert shown["closed"][0]["closedFor"] == "a"
+    text = prose("status", *world)
+    assert "The move of NodeClaim a has closed it" in text
+    assert "drain" not in text.lower()
+    for output in (text, prose("plan -o html --for 1d", *world)):
+        assert f"for 2m: 1 of 3 Pods moved. noderotation is waiting for {MOVE.awaited}." in output
+    (rotation,) = planned(*world)["rotations"]
+    assert (rotation["move"]["start"], rotation["drainStart"]) == (at("-2m"), at("7m"))
+
+
+@pytest.mark.parametrize(
+    ("world", "begins"),
+    [
+        (moving(abort="a"), "30m"),
+        (moving("{broken"), "30m"),
+        (moving(freeze=at("1h")), "1h"),
+        (moving(replace(MOVE, returned=NOW), returns=returns(("a", "0s"))), "24h"),
+    ],
+    ids=["abort", "invalid", "freeze", "return"],
+)
+def test_a_move_that_stops_keeps_its_node(world: list[Object], begins: str) -> None:
+    plan = planned(*world)
+    assert [each["start"] for each in plan["failedAttempts"]] == [at("-5m")]
+    assert [each["start"] for each in plan["rotations"]] == [at(begins)]
+    assert "drain" not in prose("status", *world).lower()
+
+
+def test_a_return_in_progress_is_shown_once_with_its_cause_and_the_expiry() -> None:
+    failed = replace(MOVE.workloads[0], failed_at=NOW)
+    move = replace(MOVE, workloads=(failed,), returned=NOW, cause=CAUSE)
+    world = moving(move, returns=returns(("a", "0s")))
+    text = prose("status", *world)
+    assert f"back to the old node. {CAUSE} Karpenter expires Node a on Tue 2026-11-03 16:00" in text
+    assert (status(*world)["reason"], text.count(CAUSE)) == ("Returning", 1)
+
+
+@pytest.mark.parametrize(
+    ("failures", "retry"), [(["-5m"], "24h"), (["-24h", "-5m"], "72h")], ids=["once", "twice"]
+)
+def test_a_node_waits_after_a_return(failures: list[str], retry: str) -> None:
+    marks = ours(returns=returns(*(("a", ago) for ago in failures)), due_before=at("0s"))
+    rules = policy("23:00-01:00", strategy="MoveFirst")
+    world = (rules, pool(marks=marks), node("a", "80h"), *pods("web", "a", 2))
+    opens = f"{NOW + parse_duration(retry) - timedelta(hours=1):%FT%TZ}"
+    assert status(*world)["returns"] == [
+        {
+            "nodeClaim": "a",
+            "node": "a",
+            "returnedAt": at("-5m"),
+            "count": len(failures),
+            "cause": CAUSE,
+            "expiresAt": at("80h"),
+            "nextAttemptAt": opens,
+        }
+    ]
+    text = prose("status", *world)
+    assert (text.count(CAUSE), text.count("noderotation resume api")) == (1, 1)
+    plan = planned(*world)
+    assert [each["start"] for each in plan["rotations"]] == [opens]
+    assert "MoveReturned" in {each["code"] for each in plan["findings"]}
+
+
+@pytest.mark.parametrize(("hours", "start"), [("02:00-03:00", "50h"), ("00:00-24:00", "56h9m1s")])
+def test_without_the_permission_a_node_is_drained_in_its_last_window(
+    hours: str, start: str
+) -> None:
+    marks = ours(move_check=PROBLEM, due_before=at("0s"))
+    rules = policy(hours, strategy="MoveFirst")
+    world = (rules, pool(marks=marks), node("a", "60h"), node("b", "330h"), *pods("web", "a", 2))
+    plan = planned(*world)
+    assert [(each["start"], "move" in each) for each in plan["rotations"]] == [(at(start), False)]
+    assert "MoveNotPermitted" in {each["code"] for each in plan["findings"]}
+    assert status(*world)["moveProblem"] == PROBLEM
+    assert prose("status", *world).count(PROBLEM) == 1
+
+
+def test_a_primary_beside_its_replica_is_rotated_only_with_a_move() -> None:
+    instances = pods("db", "a", 2) + pods("db", "new", 1)
+    for each, role in zip(instances, ("primary", "replica", "replica"), strict=True):
+        each["metadata"]["labels"] = {"cnpg.io/cluster": "db", "role": role}
+        owner = {"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "name": "db"}
+        each["metadata"]["ownerReferences"] = [owner | {"controller": True}]
+    selector = {"matchLabels": {"cnpg.io/cluster": "db", "role": "primary"}}
+    guard = budget("db") | {"spec": {"minAvailable": 1, "selector": selector}}
+    world = (pool(), node("a", "40h"), *PROVEN, *instances, counted(guard, 0, 1))
+    surge = planned(policy(), *world)
+    (missed,) = surge["missed"]
+    assert "shop/db-a-0, shares its node with Pod shop/db-a-1" in missed["message"]
+    assert "strategy: MoveFirst" in missed["advice"]
+    assert surge["failedAttempts"]
+    assert "does not fail over" in prose("status", policy(), *world)
+    move = planned(MOVE_FIRST, *world)
+    assert (starts(move), move["rotations"][0]["move"]["pods"]) == ("a 2 02:00", 2)
+
+
+def test_check_accepts_the_strategy() -> None:
+    checked = json.loads(run("check -o json", MOVE_FIRST, pool()).stdout)
+    assert checked == json.loads(run("check -o json", policy(), pool()).stdout)
+
+
+def test_suggest_keeps_the_strategy_and_raises_a_limit_instead() -> None:
+    result = suggested(MOVE_FIRST, limited("api", 2, 0), *nodes(2, "100h"))
+    assert settings(result) == [{"strategy": "MoveFirst"}]
+    patches = [each["patch"] for each in result["nodePoolChanges"]]
+    assert patches == [{"spec": {"limits": {"cpu": "12"}}}]
+
+
+def test_suggest_gives_a_static_pool_a_recreate_policy_of_its_own() -> None:
+    result = suggested(MOVE_FIRST, pool(), pool("fixed", replicas=1))
+    assert [each["strategy"] for each in settings(result)] == ["MoveFirst", "Recreate"]

@@ -1,0 +1,119 @@
+"""Compares the forecast of the MoveFirst strategy with what the real hooks do on the embedded cluster."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Any
+
+import pytest
+
+from forecast.model.plan import Plan
+from hooks import names
+from simulator.verdict.queries import is_leaving
+from tests.forecast.test_truth import ASSUMED, MINUTE, compare, window
+from tests.scenarios.apps import Apps, budget_over
+from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.faults import fail_pod, ready_after, set_image
+from tests.scenarios.foreseen import foresee, planned
+from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
+from tests.scenarios.policies import policy, stamp
+from tests.scenarios.world import World
+from tests.soak.lanes.direct import DirectStage
+
+pytestmark = pytest.mark.slow
+TOLERANCE = timedelta(seconds=25)
+"""What the syncs around a rotation's steps can add to the forecast."""
+
+
+def a_pool(stage: EmbeddedStage, cpu: str, **apps: tuple[int, str]) -> World:
+    """Return a NodePool with Deployments, each given by its replicas and the start time of its Pods."""
+    shape = Shape(stateful=0, stateless=0)
+    stage.api.apply_objects(node_class("w0"), node_pool("w0", shape))
+    for name, (replicas, start) in apps.items():
+        app = lodgers("w0", name, cpu, replicas)
+        app["spec"]["template"]["metadata"]["annotations"] = ready_after(start)
+        stage.api.apply_objects(app)
+    stage.pause(600)
+    world = Apps(stage, "w0", shape)
+    world.register_after("1m")
+    return world
+
+
+def rotate_all(stage: EmbeddedStage, world: World, **spec: Any) -> None:
+    world.annotate_pool(due_before=stamp(stage.now()))
+    stage.api.apply_objects(policy(world.name, strategy="MoveFirst", **spec))
+
+
+def assert_deletes_agree(stage: EmbeddedStage, made: Plan) -> None:
+    deleted = {
+        change.name: datetime.fromisoformat(change.object["metadata"]["deletionTimestamp"])
+        for change in stage.changes
+        if change.kind == "NodeClaim" and is_leaving(change.object)
+    }
+    rotations = [life for life in made.lives if life.rotation]
+    assert rotations
+    for number, life in enumerate(rotations, start=1):
+        assert life.deleted_at is not None
+        assert abs(deleted[life.claim.name] - life.deleted_at) <= number * TOLERANCE
+
+
+@pytest.mark.parametrize(
+    ("has_pdb", "is_canary", "rounds"), [(False, False, 4), (True, False, 12), (False, True, 4)]
+)
+def test_a_move_takes_as_long_as_forecast(*, has_pdb: bool, is_canary: bool, rounds: int) -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "100m", web=(12, "40s"), api=(2, "50s"))
+        if has_pdb:
+            stage.api.apply_objects(budget_over("w0-web"))
+        if is_canary:
+            world.live_for("700h")
+        stage.pause(30)
+        rotate_all(stage, world, safety={"canarySoak": "3m"})
+        made = compare(stage, [world], replace(ASSUMED, span=12 * MINUTE))
+        assert_deletes_agree(stage, made)
+    (rotation,) = (life.rotation for life in made.lives if life.rotation)
+    assert rotation.move is not None
+    assert rotation.canary is is_canary
+    assert rotation.move.duration >= rounds * timedelta(seconds=40)
+
+
+def test_a_plan_made_in_mid_move_comes_true() -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "1500m", web=(4, "2m"))
+        world.live_for("700h")
+        stage.pause(30)
+        rotate_all(stage, world, safety={"canarySoak": "3m"})
+        stage.pause(120)
+        assert names.MOVES_FIRST in world.pool()["metadata"]["annotations"]
+        made = compare(stage, [world], replace(ASSUMED, span=16 * MINUTE))
+        assert_deletes_agree(stage, made)
+    assert len(planned(made)) == 2
+
+
+def test_the_node_of_a_hung_pod_goes_first_and_the_others_follow() -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "1500m", web=(6, "20s"))
+        stage.api.apply_objects(budget_over("w0-web"))
+        last = world.node_of(world.claims()[-1])["metadata"]["name"]
+        hung = next(pod for pod in world.pods() if pod["spec"]["nodeName"] == last)
+        fail_pod(world, hung["metadata"]["name"])
+        stage.pause(10)
+        rotate_all(stage, world, safety={"recoveryTimeout": "3m"})
+        made = compare(stage, [world], replace(ASSUMED, span=16 * MINUTE))
+    assert [life.node_name == last for life in made.lives if life.rotation] == [True, False, False]
+
+
+def test_after_returns_the_nodes_wait_for_the_next_window() -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "2500m", web=(2, "20s"), api=(2, "20s"))
+        set_image(world, "never")
+        first = stage.now().replace(second=0, microsecond=0)
+        second = first + 22 * MINUTE
+        windows = [window(first, 18), window(second, 30)]
+        rotate_all(stage, world, maintenanceWindows=windows, safety={"recoveryTimeout": "2m"})
+        stage.pause(12 * 60)
+        assert len(foresee(stage, ASSUMED).pools[0].pool.returns.moves) == 2
+        set_image(world, "20s")
+        made = compare(stage, [world], replace(ASSUMED, span=30 * MINUTE))
+    assert (planned(made)[0].at, len(planned(made))) == (second, 4)
