@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from typing_extensions import override
 
 from hooks.cluster import transport
-from hooks.names import MOVE
+from hooks.names import STATE
 from hooks.settings import Only, read_settings
 from hooks.wiring import build_eviction_app
 from simulator.cluster.controller import Pace
@@ -132,7 +132,7 @@ class _Stage(DirectStage):
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
         # It would also prolong the outage of a Pod that a move is about to send back.
-        if any(MOVE in annotations_of(claim) for claim in self.api.find("NodeClaim")):
+        if any(annotations_of(e).get(STATE) == "moving" for e in self.api.find("NodeClaim")):
             latest = min(latest, now + MINUTE)
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
 
