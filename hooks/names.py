@@ -210,6 +210,9 @@ The end of the attempt removes this annotation, unless the pre-pull made the att
 MOVE: Final = PREFIX + "move"
 """The progress of the attempt in moving the node's Pods, with the MoveFirst strategy (JSON)."""
 
+ROUND_DIVISOR: Final = PREFIX + "round-divisor"
+"""What the old node's size is divided by for each round of a move. It is also a placeholder's label."""
+
 SURGE_CLAIM: Final = PREFIX + "surge-claim"
 """The name of the successor NodeClaim, that is, the NodeClaim of the Node that runs the placeholder Pod."""
 DUE: Final = PREFIX + "due"

@@ -52,6 +52,7 @@ class ClaimAnnotations(TypedDict, total=False):
     surge_claim: Annotated[str, Field(alias=names.SURGE_CLAIM)]
     pre_pull: Annotated[str, Field(alias=names.PRE_PULL)]
     move: Annotated[str, Field(alias=names.MOVE)]
+    round_divisor: Annotated[str, Field(alias=names.ROUND_DIVISOR)]
     failure_cause: Annotated[str, Field(alias=names.FAILURE_CAUSE)]
     due: Annotated[str, Field(alias=names.DUE)]
 

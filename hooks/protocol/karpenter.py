@@ -144,6 +144,8 @@ def claim_from(shape: ClaimShape) -> Claim:
     other_failures = _parse_count(annotations.get("other_failures"))
     if isinstance(other_failures, Malformed):
         other_failures = sys.maxsize
+    # An invalid value is overwritten when the round turns out to be too large.
+    round_divisor = _parse_count(annotations.get("round_divisor"))
     return Claim(
         name=meta["name"],
         uid=meta["uid"],
@@ -183,6 +185,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         # An invalid record is overwritten, and the pre-pull starts again.
         pre_pull=valid_record(PullRecord, annotations.get("pre_pull")),
         move=parse_record(MoveState, annotations.get("move")),
+        round_divisor=round_divisor if isinstance(round_divisor, int) and round_divisor else 1,
         failure_cause=annotations.get("failure_cause", ""),
         due_requested=annotations.get("due") == names.TRUE,
     )

@@ -27,6 +27,7 @@ from hooks.rotation.checks.guards import cancellation, delete_guard, move_guard,
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import fatal_pull
+from hooks.rotation.checks.rounds import pods_of_later_rounds
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
@@ -369,7 +370,8 @@ class GovernedRotation(Rotation):
         # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
         held = describe_held_pods(self.reader, self.policy.safety, self.claim)
         pods = movable_pods(self.reader.pods_on(self.claim.node_name), self.now)
-        return [pod for pod in pods if pod.key not in held]
+        later = pods_of_later_rounds(self.reader, self.claim)
+        return [pod for pod in pods if pod.key not in held and pod.key not in later]
 
     @lazy
     def will_move_pods(self) -> bool:

@@ -20,6 +20,7 @@ from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress, read_progress
 from hooks.rotation.move.retries import is_in_last_window
 from hooks.rotation.move.wording import describe_refusal
+from hooks.rotation.policy.calendar import calendar_of
 
 OVERTIME: Final = timedelta(hours=1)
 """How long after the end of its maintenance window a move still evicts Pods."""
@@ -97,6 +98,13 @@ class MovingRotation(GovernedRotation):
         """Whether all Pods have been replaced, and have stayed Ready for long enough."""
         return self.read_error is None and not self.unfinished and self.now >= self.soak_ends
 
+    @property
+    def needs_next_round(self) -> bool:
+        """Whether this round is complete, and the Pods that it has left need another successor."""
+        # A Pod that has been refused on the node's last chance would be in every further round.
+        is_done = all(each.is_done for each in self.workloads)
+        return self.move.has_next_round and is_done and self.is_complete
+
     @lazy
     def last_objection(self) -> Objection | None:
         """The reason to keep the old node although the move is complete, or None."""
@@ -138,7 +146,7 @@ class MovingRotation(GovernedRotation):
                 waited = f"{format_go_duration(self.patience)} (safety.recoveryTimeout)"
                 cause = describe_refusal(self.reader, each, waited, self.kept_pods)
                 return Ending(Reason.DISRUPTION_NOT_ALLOWED, cause)
-        if self.unfinished:
+        if self.unfinished or self.move.has_next_round:
             return self._end_of_window()
         if self.now - self.soak_ends > self.patience and self.last_objection is not None:
             objection = self.last_objection
@@ -146,10 +154,11 @@ class MovingRotation(GovernedRotation):
         return None
 
     def _end_of_window(self) -> Ending | None:
-        calendar = self.governed.situation.timetable.calendar
-        if self.is_last_chance or calendar.first_open(self.now) <= self.now:
-            return None
-        if self.now - max(calendar.last_closing(self.now), self.move.started) <= OVERTIME:
+        recently = self.now - OVERTIME
+        if (
+            self.is_last_chance
+            or calendar_of(self.policy, recently).first_open(recently) <= self.now
+        ):
             return None
         return Ending(Reason.OUTSIDE_WINDOW, "the maintenance window closed more than an hour ago")
 

@@ -39,7 +39,7 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     with_lane_keys,
 )
-from hooks.rotation.steps import drain, finish, move, move_end, rollback, wait
+from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, wait
 from hooks.rotation.steps.closing import review_closed_nodes
 from hooks.rotation.steps.drift import review_drift_probe
 from hooks.rotation.steps.faulty_nodes import close_faulty_nodes
@@ -320,6 +320,7 @@ TABLE: Final[tuple[Section[Any], ...]] = (
             Row(Step.STOP_MOVE, _always, move_end.stop_move, lambda r: r.ending is not None),
             Row(Step.MOVE_PODS, _always, move.await_api_server, lambda r: r.read_error is not None),
             Row(Step.GO_BACK, _always, move.go_back, lambda r: r.has_failed),
+            Row(Step.NEXT_ROUND, _always, rounds.next_round, lambda r: r.needs_next_round),
             Row(Step.DELETE, _always, drain.delete, _may_delete_after_move),
             Row(Step.MOVE_PODS, _always, move.move_pods),
         ),

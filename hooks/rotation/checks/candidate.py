@@ -282,6 +282,16 @@ class Candidate:
         """
         return workloads_on(self.reader, self.claim.node_name)
 
+    @property
+    def moves_first(self) -> bool:
+        """Whether noderotation would move the Pods itself before it deletes the node."""
+        situation = self.situation
+        return (
+            situation.policy.move_first
+            and self.mode is Mode.SURGE
+            and not situation.pool.move_problem
+        )
+
     @lazy
     def size(self) -> str:
         """The size class of the successor, or "" if no other surge can run beside this one."""
@@ -297,7 +307,9 @@ class Candidate:
         claim = self.claim
         mode = self.mode
         reader = self.reader
-        problem = find_template_problem(pool, self.node, self.pods, mode, reader.daemon_sets)
+        problem = find_template_problem(
+            pool, self.node, self.pods, mode, reader.daemon_sets, in_rounds=self.moves_first
+        )
         if problem is None and mode is Mode.FALLBACK:
             # Unlike under Recreate, this does not block the whole NodePool: the later nodes may surge.
             problem = pool.not_registering
@@ -319,7 +331,7 @@ class Candidate:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""
         situation = self.situation
         policy = situation.policy
-        if policy.move_first and (self.mode is not Mode.SURGE or situation.pool.move_problem):
+        if policy.move_first and not self.moves_first:
             policy = replace(policy, move_first=False)
         return hazards_under(policy, self.reader, self.claim, situation.now)
 

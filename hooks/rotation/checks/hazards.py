@@ -68,7 +68,7 @@ from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import OnLastChance, Policy, Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.move.movable import hung_pods
+from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.policy.schedule import deadline
 
@@ -104,10 +104,8 @@ def find_hazards(
     budgets = read_budgets(reader, safety, pods)
     if moves_first:
         # A move evicts the hung Pods first, and their replacements are expected to open the PDB.
-        patience = safety.recovery_timeout
-        budgets = [
-            replace(b, allowed=1) if hung_pods(pods, b, patience, now) else b for b in budgets
-        ]
+        hung = hung_pods(pods, safety.recovery_timeout, now)
+        budgets = [replace(b, allowed=1) if pods_that_close(b, hung) else b for b in budgets]
     found: list[Hazard] = []
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)

@@ -8,14 +8,17 @@ from typing import Final
 
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.pre_delete import check_pods_fit, created_during_attempt
+from hooks.rotation.checks.rounds import forbids_old_instance_type, pods_for_successor
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.successor.node_fit import AvoidReason, Host, capacity_failure
 from hooks.rotation.successor.node_health import health_problem
-from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.pod_requests import reschedulable_pods, total_requests
 from hooks.rotation.successor.taints import first_untolerated_taint, placeholder_tolerations
+from hooks.rotation.successor.template_checks import ROUNDS_ADVICE
 
 _MAX_NODES: Final = 5
 _MAX_QUOTE_LENGTH: Final = 500
@@ -68,7 +71,24 @@ def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
             new = reader.claim(cached.name)
             if new is not None and (problem := _problem_of(new, obs, reader, old)):
                 return problem
+        if not recorded and not has_launched_node(obs, old):
+            return _describe_smaller_nodes(obs, reader, old)
     return ""
+
+
+def _describe_smaller_nodes(obs: Observation, reader: Reader, old: Claim) -> str:
+    """Return why Karpenter may have launched nothing, if the old instance type is no longer allowed."""
+    node = next((each for each in obs.nodes if each.name == old.node_name), None)
+    if node is None or not forbids_old_instance_type(obs.pool, node):
+        return ""
+    requests = total_requests(reschedulable_pods(pods_for_successor(reader, old, node)))
+    amounts = ", ".join(f"{name}: {format_quantity(requests[name])}" for name in sorted(requests))
+    advice = "" if old.round_divisor > 1 else f", {ROUNDS_ADVICE}"
+    return (
+        f"The NodePool no longer allows the instance type {old.instance_type}, and Karpenter has launched"
+        f" no other node for the requests of the Pods ({amounts}). If they fit on no instance type that"
+        f" the NodePool allows, allow a larger one{advice}"
+    )
 
 
 def _problem_of(new: Claim, obs: Observation, reader: Reader, old: Claim) -> str:

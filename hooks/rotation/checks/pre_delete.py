@@ -23,7 +23,7 @@ from hooks.rotation.checks.failover import (
 )
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
-from hooks.rotation.checks.resized_pods import with_template_sizes
+from hooks.rotation.checks.rounds import pods_for_successor
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -214,7 +214,7 @@ def _first_pod_not_fitting(
     reader: Reader, pool: Pool, claim: Claim, node: Node
 ) -> FitFailure | None:
     old_node = reader.node(claim.node_name) or Node(claim.node_name)
-    pods = with_template_sizes(reader, old_node, pods_with_volumes(reader, claim.node_name))
+    pods = pods_for_successor(reader, claim, old_node)
     pods_to_move = reschedulable_pods(pods)
     if any(volume.driver for pod in pods_to_move for volume in pod.volumes):
         host = Host(node, pods_with_volumes(reader, node.name), reader.volume_limits(node.name))

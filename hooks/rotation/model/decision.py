@@ -44,6 +44,7 @@ class Step(StrEnum):
     BEGIN_AGAIN = "begin-again"
     BEGIN_MOVE = "begin-move"
     MOVE_PODS = "move-pods"
+    NEXT_ROUND = "next-round"
     GO_BACK = "go-back"
     STOP_MOVE = "stop-move"
     END_MOVE = "end-move"

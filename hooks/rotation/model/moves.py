@@ -29,6 +29,8 @@ class MovingWorkload:
     """The seconds that a replacement Pod has to become Ready."""
     grace: int = 0
     """The seconds that an evicted Pod has to stop. A StatefulSet creates its replacement only afterwards."""
+    staying: tuple[str, ...] = ()
+    """The names of the Pods that are left for a later round, or for Karpenter to force."""
     since: datetime | None = None
     """When the current wait began, or None if the workload is done or its turn has not come."""
     awaits_replacement: bool = False
@@ -48,6 +50,8 @@ class MoveState:
     """The workloads, beginning with the one that loses the least if its Pod fails on the successor."""
     scouts: bool = False
     """Whether one Pod at a time is moved until one is Ready on the successor."""
+    has_next_round: bool = False
+    """Whether the successor has room for only a part of the Pods."""
     awaited: str = ""
     """What the move is waiting for, as ``noderotation status`` shows it."""
     closed: tuple[str, ...] = ()

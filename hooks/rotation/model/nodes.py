@@ -77,6 +77,7 @@ class Claim:
     surge_claim: str | None = None
     pre_pull: PullRecord | None = None
     move: MoveState | Malformed | None = None
+    round_divisor: int = 1
     failure_cause: str = ""
     due_requested: bool = False
     # The next six fields are set only if the NodeClaim was read from the API server. They are empty if the

@@ -53,18 +53,16 @@ def movable_pods(pods: Iterable[Pod], now: datetime) -> list[Pod]:
     return sorted(movable, key=lambda pod: pod.key)
 
 
-def hung_pods(pods: Iterable[Pod], budget: Budget, patience: timedelta, now: datetime) -> list[Pod]:
-    """Return the unready Pods that keep the PodDisruptionBudget closed, and that can be evicted themselves.
+def hung_pods(pods: Iterable[Pod], patience: timedelta, now: datetime) -> list[Pod]:
+    """Return the Pods that have been unready for ``patience``, so that a replacement may do better."""
+    unready = (pod for pod in pods if not pod.ready and not changed_after(pod, now - patience))
+    return sorted((pod for pod in unready if may_be_evicted(pod, now)), key=lambda pod: pod.key)
 
-    A Pod counts once it has been unready for ``patience``. Its replacement may be healthy, which lets the
-    other Pods of the PodDisruptionBudget leave.
-    """
+
+def pods_that_close(budget: Budget, hung: Iterable[Pod]) -> list[Pod]:
+    """Return those of the hung Pods that keep the PodDisruptionBudget closed, and that it lets go."""
     if budget.allowed > 0 or budget.never_allows:
         return []
-    hung = []
-    for pod in pods:
-        if pod.ready or changed_after(pod, now - patience) or not may_be_evicted(pod, now):
-            continue
-        if pdb_selects_pod(budget, pod) and not refuses_eviction(budget, pod):
-            hung.append(pod)
-    return sorted(hung, key=lambda pod: pod.key)
+    return [
+        pod for pod in hung if pdb_selects_pod(budget, pod) and not refuses_eviction(budget, pod)
+    ]

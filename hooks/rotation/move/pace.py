@@ -15,10 +15,9 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, budgets_of
-from hooks.rotation.move.movable import hung_pods
+from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.move.progress import Progress
 
-_SHARE_THAT_MAY_BE_MISSING: Final = 4
 _SCOUT_PATIENCE: Final = timedelta(seconds=30)
 """How long the best scout's eviction may be refused before the next workload is tried too."""
 _MAX_TURNS: Final = 20
@@ -70,7 +69,7 @@ def _without_early_critical_pods(
     """Return the workloads that have Pods to move. The cluster's critical add-ons wait for all others."""
     unfinished = [each for each in workloads if not each.is_done]
     ordinary = [each for each in unfinished if not any(pod.critical for pod in each.to_move)]
-    if any(not each.is_refused_for(patience, now) for each in ordinary if each.record.left):
+    if any(not each.is_refused_for(patience, now) for each in ordinary):
         unfinished = ordinary
     return [each for each in unfinished if each.to_move]
 
@@ -87,8 +86,12 @@ def _scouts(waiting: Sequence[Progress], now: datetime) -> list[Turn]:
 def _spare_pods(members: Sequence[Progress]) -> int:
     allowed = 1
     if any(each.working for each in members):
-        allowed = max(sum(each.target for each in members) // _SHARE_THAT_MAY_BE_MISSING, 1)
+        allowed = _quarter_of(sum(each.target for each in members))
     return allowed - sum(each.outstanding for each in members)
+
+
+def _quarter_of(pods: int) -> int:
+    return max(pods // 4, 1)
 
 
 def most_urgent(turns: Sequence[Turn]) -> list[Turn]:
@@ -109,11 +112,22 @@ def pods_to_evict(
         # Asked again after its timeout, the webhook would give up the workload's only working Pod.
         if each.is_restarted:
             continue
-        unready = [pod for pod in each.on_old_node if not pod.ready]
-        for budget in budgets_of(reader, unready):
-            pods += hung_pods(unready, budget, patience, now)
-        pods += each.to_move
+        pods += _candidates(reader, each, hung_pods(each.on_old_node, patience, now))
     return [pod for pod in pods if pod.key not in kept]
+
+
+def _candidates(reader: Reader, workload: Progress, hung: Sequence[Pod]) -> list[Pod]:
+    """Return the workload's Pods that may go. Its hung Pods go first if they keep the others from going."""
+    lacking = workload.size - workload.ready
+    if lacking <= workload.missing:
+        return list(workload.to_move)
+    # A PodDisruptionBudget is the user's own limit for a degraded workload.
+    if budgets := budgets_of(reader, workload.on_old_node):
+        closing = {pod.key: pod for budget in budgets for pod in pods_that_close(budget, hung)}
+        return [*closing.values(), *workload.to_move]
+    # Otherwise a workload that cannot start new Pods would lose one more in each attempt.
+    spare = _quarter_of(workload.size) - lacking
+    return list(workload.to_move[:spare] if spare > 0 else hung)
 
 
 def records_after(

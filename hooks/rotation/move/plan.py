@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks import names
@@ -12,6 +13,7 @@ from hooks.rotation.model.moves import MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Workload
+from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import count_steady_pods, read_members
 from hooks.rotation.state.workloads import workload_key
 
@@ -26,6 +28,7 @@ def plan_workloads(
     """
     planned: list[MovingWorkload] = []
     seen: set[str] = set()
+    moving = {pod.key for pod in pods}
     for pod in pods:
         if pod.key in seen:
             continue
@@ -43,7 +46,12 @@ def plan_workloads(
         # A workload that has been deleted has no Pods.
         if own:
             counted = workload._replace(ready=max(count_steady_pods(members, now), 1))
-            planned.append(_record_of(counted, own, patience, failed))
+            neighbours = (each for each in members.pods if each.node_name == pod.node_name)
+            staying = (
+                each.name for each in movable_pods(neighbours, now) if each.key not in moving
+            )
+            record = _record_of(counted, own, patience, failed)
+            planned.append(replace(record, staying=tuple(staying)))
     return tuple(sorted(planned, key=lambda each: _stakes(reader, each.workload)))
 
 

@@ -41,6 +41,9 @@ class Progress:
     target: int
     """The number of Ready Pods that the workload must have."""
     missing: int
+    size: int
+    """The number of Pods that the workload wants. It exceeds ``target`` if the workload was degraded."""
+    ready: int
     on_old_node: Sequence[Pod]
     """All of the workload's Pods on the old node, including those that are not moved."""
     to_move: Sequence[Pod]
@@ -134,8 +137,10 @@ def _read_workload(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
         missing=max(target - ready, 0),
+        size=max(target, len(pods)) if members.wanted is None else members.wanted,
+        ready=ready,
         on_old_node=on_old_node,
-        to_move=movable_pods(on_old_node, now),
+        to_move=[pod for pod in movable_pods(on_old_node, now) if pod.name not in record.staying],
         working=[pod for pod in new if is_working(pod, move, now)],
         failing=[pod for pod in new if not is_working(pod, move, now)],
         is_restarted=_is_restarted(reader, workload, on_old_node),

@@ -54,4 +54,7 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
     budgets = refusing_budgets(pod, budgets_of(reader, (pod,)))
     if budgets:
         return f"{refused}. PodDisruptionBudget {budgets[0].name} allows no disruption"
+    if workload.ready < workload.size:
+        title = workload.record.workload.title
+        return f"{refused}. {title} has only {workload.ready} of {workload.size} Pods Ready"
     return f"{refused}. Check whether an admission webhook denies the eviction"

@@ -17,6 +17,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.rounds import pods_of_later_rounds
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import elapsed, format_timestamp, parse_duration
 from hooks.rotation.model.lane import Lane, Mode
@@ -354,7 +355,10 @@ def shortfall_events(rotation: Rotation) -> tuple[EmitEvent, ...]:
     claim = rotation.claim
     reader = rotation.reader
     node = rotation.host
-    pods = reschedulable_pods(reader.pods_on(claim.node_name))
+    later = pods_of_later_rounds(reader, claim)
+    pods = [
+        pod for pod in reschedulable_pods(reader.pods_on(claim.node_name)) if pod.key not in later
+    ]
     node = None if node is None else reader.node(node.name)
     failure = (
         None if node is None else capacity_failure(pods, Host(node, reader.pods_on(node.name)))

@@ -33,6 +33,7 @@ ATTEMPT_KEYS: Final = (
     names.SPREAD_RELAXED,
     names.PRE_PULL,
     names.MOVE,
+    names.ROUND_DIVISOR,
     names.FAILURE_CAUSE,
 )
 """The annotations of a NodeClaim that are removed when an attempt ends."""

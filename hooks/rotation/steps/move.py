@@ -13,6 +13,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.hazards import health_unknown
+from hooks.rotation.checks.rounds import pods_of_later_rounds
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY, Decision, LogLine, Step
 from hooks.rotation.model.durations import format_timestamp
@@ -63,6 +64,7 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         successor=rotation.host_name,
         workloads=workloads,
         scouts=is_untested or bool(has_failed),
+        has_next_round=bool(workloads and pods_of_later_rounds(reader, rotation.claim)),
     )
     event = move_started_event(rotation, move)
     fields = (("node", rotation.claim.node_name), ("pods", move.total_pods))

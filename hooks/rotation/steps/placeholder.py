@@ -18,7 +18,7 @@ from hooks import names
 from hooks.rotation.checks.guards import create_guard
 from hooks.rotation.checks.new_nodes import is_node_launched_for
 from hooks.rotation.checks.pre_delete import created_during_attempt
-from hooks.rotation.checks.resized_pods import with_template_sizes
+from hooks.rotation.checks.rounds import pods_for_successor
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import LogLine, LogValue, Manifest
 from hooks.rotation.model.durations import NEVER, add_clamped
@@ -26,7 +26,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import format_quantity
-from hooks.rotation.model.reader import ReadError, pods_with_volumes
+from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT, deadline
@@ -35,6 +35,7 @@ from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
+from hooks.rotation.steps.rounds import is_for_another_round_size
 from hooks.rotation.steps.spread import waits_for_spread
 from hooks.rotation.successor.larger_node import LargerNode, TentativeSize, launch_timeout
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
@@ -76,7 +77,8 @@ def desired_placeholder(rotation: GovernedRotation, *, settled: bool) -> Desired
     outcome = rotation.claim.larger_node
     if outcome and larger_node_deadline(rotation) and not _is_launched(rotation, pod):
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
-    if rotation.claim.spread_relaxed and waits_for_spread(pod):
+    is_relaxed = rotation.claim.spread_relaxed and waits_for_spread(pod)
+    if is_relaxed or is_for_another_round_size(rotation, pod):
         return DesiredPlaceholder(None, Reason.SURGE_PENDING)
     reason = Reason.SURGE_UNSCHEDULABLE if _is_unschedulable(pod) else Reason.SURGE_PENDING
     return DesiredPlaceholder(rotation.view.kept_placeholder, reason)
@@ -209,7 +211,7 @@ def _new_placeholder(
     If no new node could replace the old node, the result has no manifest and its ``detail`` explains why.
     """
     obs = rotation.view.obs
-    pods = with_template_sizes(rotation.reader, node, pods_with_volumes(rotation.reader, node.name))
+    pods = pods_for_successor(rotation.reader, claim, node)
     built = build_placeholder(
         pool,
         rotation.policy,

@@ -47,6 +47,7 @@ _ADVANCING_STEPS: Final = frozenset(
         Step.DECIDE_DELETE,
         Step.BEGIN_MOVE,
         Step.MOVE_PODS,
+        Step.NEXT_ROUND,
         Step.DELETE,
         Step.DELETE_WITHOUT_SUCCESSOR,
         Step.RESUME_DELETE,

@@ -69,6 +69,7 @@ from hooks.rotation.steps.protect import (
     record_successor,
     reject_unsuitable_successor,
 )
+from hooks.rotation.steps.rounds import record_round_size, round_deadline
 from hooks.rotation.steps.spread import record_relaxed_spread, spread_deadline
 from hooks.rotation.successor.node_fit import AvoidReason
 
@@ -109,6 +110,7 @@ def await_successor(rotation: GovernedRotation) -> Decision:
         placeholder_creation_deadline(rotation),
         larger_node_deadline(rotation),
         spread_deadline(rotation),
+        round_deadline(rotation),
         frozen_until,
         pull.ends_at,
         deregistered_by,
@@ -293,6 +295,7 @@ def _update_claim(rotation: GovernedRotation, *, has_host: bool) -> tuple[Write,
     changes |= record_larger_node(rotation)
     changes |= _record_failovers(rotation)
     changes |= record_relaxed_spread(rotation)
+    changes |= record_round_size(rotation)
     if claim.state is None:
         changes[names.STATE] = ClaimState.PENDING
     if rotation.started_at is None:

@@ -227,6 +227,11 @@ def build_placeholder(
                 **names.PLACEHOLDER_LABELS,
                 **tentative,
                 **spread_label,
+                **(
+                    {names.ROUND_DIVISOR: str(claim.round_divisor)}
+                    if claim.round_divisor > 1
+                    else {}
+                ),
                 names.SURGE_FOR: label_value(claim.name),
             },
             "annotations": {

@@ -42,6 +42,7 @@ from hooks.rotation.successor.requirements import (
     requires_label,
 )
 
+ROUNDS_ADVICE: Final = "or set strategy: MoveFirst, which moves the Pods to several smaller nodes"
 _CPU_LABEL_SUFFIXES: Final = ("/instance-cpu", "/sku-cpu")
 
 
@@ -56,11 +57,17 @@ def cpu_count_range(pool: Pool) -> tuple[int | None, int | None]:
 
 
 def find_template_problem(
-    pool: Pool, old: Node, pods: Sequence[Pod], mode: Mode, daemon_sets: Callable[[], Iterable[Pod]]
+    pool: Pool,
+    old: Node,
+    pods: Sequence[Pod],
+    mode: Mode,
+    daemon_sets: Callable[[], Iterable[Pod]],
+    *,
+    in_rounds: bool = False,
 ) -> str | None:
     """Return why a new node from the NodePool's template could not run the old node's Pods, or None.
 
-    The message also says what to change.
+    The message also says what to change. With ``in_rounds``, the Pods need not fit on one node together.
     """
     moving_pods = reschedulable_pods(pods)
     label_requirements = combine_pod_constraints(pool, old, moving_pods, surging=mode is Mode.SURGE)
@@ -87,9 +94,13 @@ def find_template_problem(
     free_cpu = max_cpus - daemon_overhead(pods, expected_daemon_pods(pool, old, daemon_sets())).get(
         "cpu", Fraction(0)
     )
-    return _check_cpu(
-        moving_pods, free_cpu, together=max_cpus < old_cpus and (ignores_pods or mode is Mode.SURGE)
-    )
+    problem = _check_cpu(moving_pods, free_cpu)
+    together = ignores_pods or (mode is Mode.SURGE and not in_rounds)
+    if problem or not together or max_cpus == old_cpus:
+        return problem
+    total = total_requests(moving_pods).get("cpu", Fraction(0))
+    problem = _describe_lack_of_cpu("The node's Pods together request", total, free_cpu)
+    return problem if problem is None or ignores_pods else f"{problem}, {ROUNDS_ADVICE}"
 
 
 def _check_immovable_pods(pool: Pool, old: Node, pods: Sequence[Pod]) -> str | None:
@@ -198,24 +209,27 @@ def find_unlisted_device(pods: Sequence[Pod], claim: Callable[[], Claim]) -> str
     return None
 
 
-def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction, *, together: bool) -> str | None:
+def _check_cpu(pods: Sequence[Pod], free_cpu: Fraction) -> str | None:
     """Return a message if one of the old node's Pods requests too much CPU for a new node, or else None.
 
-    ``free_cpu`` is what the new node has left after its DaemonSets. If ``together`` is true, the sum of the
-    Pods' requests must fit too.
+    ``free_cpu`` is what the new node has left after its DaemonSets.
     """
-    wanted = {f"Pod {p.key} requests": effective_requests(p).get("cpu", Fraction(0)) for p in pods}
-    if together:
-        wanted["The node's Pods together request"] = sum(wanted.values(), Fraction(0))
-    for subject, cpu in wanted.items():
-        # An exact fit is not enough, because the kubelet reserves some CPU on each node.
-        if cpu >= free_cpu:
-            return (
-                f"{subject} {format_quantity(cpu)} CPU, but a new node has less than"
-                f" {format_quantity(max(free_cpu, Fraction(0)))} CPU left after its DaemonSets."
-                " Allow larger instance types in the NodePool's template"
-            )
+    for pod in pods:
+        cpu = effective_requests(pod).get("cpu", Fraction(0))
+        if problem := _describe_lack_of_cpu(f"Pod {pod.key} requests", cpu, free_cpu):
+            return problem
     return None
+
+
+def _describe_lack_of_cpu(subject: str, cpu: Fraction, free_cpu: Fraction) -> str | None:
+    # An exact fit is not enough, because the kubelet reserves some CPU on each node.
+    if cpu < free_cpu:
+        return None
+    return (
+        f"{subject} {format_quantity(cpu)} CPU, but a new node has less than"
+        f" {format_quantity(max(free_cpu, Fraction(0)))} CPU left after its DaemonSets."
+        " Allow larger instance types in the NodePool's template"
+    )
 
 
 def _check_static_pool(
