@@ -231,6 +231,10 @@ class Fleet:
         """
         return self.volumes.get((pod.namespace, volume), volume)
 
+    def is_single_node_claim(self, namespace: str, claim: str) -> bool:
+        """Return whether only one node at a time can mount the volume of the named PersistentVolumeClaim."""
+        return bool(self.single_node_claims.get((namespace, claim)))
+
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return None, because the forecast does not know how many volumes a Node can attach."""
         # The snapshot has no CSINodes. The limits matter only for new nodes, which do not exist yet.

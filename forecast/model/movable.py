@@ -19,9 +19,10 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.move.movable import hung_pods, movable_pods
+from hooks.rotation.move.movable import hung_pods, movable_pods, pods_that_close
 from hooks.rotation.move.plan import plan_workloads
 from hooks.rotation.move.progress import read_members, read_progress
+from hooks.rotation.move.ties import tied_pods
 
 _POD_STOP: Final = timedelta(seconds=10)
 """How long an evicted Pod is assumed to take to stop, unless its grace period is shorter."""
@@ -38,11 +39,13 @@ def movable_pods_of(
     """
     on_node = fleet.pods_on(claim.node_name)
     budgets = pdbs_after_failover(fleet, safety, on_node)
-    pods = [pod for pod in movable_pods(on_node, now) if pod.key not in held]
+    tied = tied_pods(fleet, on_node)
+    pods = [pod for pod in movable_pods(on_node, now) if pod.key not in held and pod.key not in tied]
     # A Pod that is not Ready now is assumed to stay so.
     patience = safety.recovery_timeout
     later = add_clamped(now, patience)
-    hung = {pod.key: pod for pdb in budgets for pod in hung_pods(on_node, pdb, patience, later)}
+    unready = hung_pods(on_node, patience, later)
+    hung = {pod.key: pod for pdb in budgets for pod in pods_that_close(pdb, unready)}
     in_order = [*hung.values(), *pods]
     if isinstance(claim.move, MoveState):
         return MovablePods(tuple(_continued(fleet, claim, claim.move, in_order, budgets, now)))

@@ -117,6 +117,8 @@ class _Workload:
                 record=replace(record, left=len(self.left), since=None),
                 target=record.workload.ready,
                 missing=len(self.arrivals),
+                size=record.workload.ready,
+                ready=record.workload.ready - len(self.arrivals),
                 on_old_node=self.left,
                 to_move=self.left,
                 working=self._working,

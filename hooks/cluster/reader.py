@@ -258,7 +258,7 @@ class ApiReader:
         if parsed is None:
             return True
         terms = DrainContext(LONG_AGO, DEFAULT_TIMEOUT, self.enabled_annotation)
-        verdict = preview_eviction(parsed, terms, partial(self._is_single_node, namespace))
+        verdict = preview_eviction(parsed, terms, partial(self.is_single_node_claim, namespace))
         return verdict.answer is Answer.DENY
 
     def move_refusals(self, node: str) -> MoveRefusals:
@@ -290,7 +290,8 @@ class ApiReader:
             return refused.message
         return ""
 
-    def _is_single_node(self, namespace: str, claim: str) -> bool:
+    def is_single_node_claim(self, namespace: str, claim: str) -> bool:
+        """Return whether only one node at a time can mount the volume of the named PersistentVolumeClaim."""
         obj = self._get_optional(resources.PERSISTENTVOLUMECLAIMS, claim, namespace)
         return bool(parse_optional(is_single_node_claim, f"PersistentVolumeClaim {claim}", obj))
 

@@ -21,13 +21,12 @@ from datetime import datetime, timedelta
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
 from hooks.rotation.checks.deregistration import attempt_time_limit
-from hooks.rotation.checks.drain_blockers import describe_held_pods
 from hooks.rotation.checks.failover import Primary, primaries_on
 from hooks.rotation.checks.guards import cancellation, delete_guard, move_guard, surge_ready
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import fatal_pull
-from hooks.rotation.checks.rounds import pods_of_later_rounds
+from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_rounds
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
@@ -44,7 +43,6 @@ from hooks.rotation.model.policy import Cordon, Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
-from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.selection.loads import LoadReader
@@ -367,11 +365,9 @@ class GovernedRotation(Rotation):
     @lazy
     def pods_to_move(self) -> list[Pod]:
         """The Pods of the old node that a move would evict and watch."""
-        # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
-        held = describe_held_pods(self.reader, self.policy.safety, self.claim)
-        pods = movable_pods(self.reader.pods_on(self.claim.node_name), self.now)
+        pods = pods_of_all_rounds(self.reader, self.policy.safety, self.claim, self.now)
         later = pods_of_later_rounds(self.reader, self.claim)
-        return [pod for pod in pods if pod.key not in held and pod.key not in later]
+        return [pod for pod in pods if pod.key not in later]
 
     @lazy
     def will_move_pods(self) -> bool:

@@ -20,6 +20,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.move.movable import movable_pods
+from hooks.rotation.move.ties import tied_pods
 from hooks.rotation.successor.pod_requests import reschedulable_pods, total_requests
 from hooks.rotation.successor.requirements import conflicting_requirement
 
@@ -34,6 +35,14 @@ def forbids_old_instance_type(pool: Pool, node: Node) -> bool:
         conflicting_requirement(names.INSTANCE_TYPE_LABEL, node.labels, pool.requirements)
         is not None
     )
+
+
+def pods_of_all_rounds(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Pod]:
+    """Return the Pods that noderotation would move off the NodeClaim's Node."""
+    pods = reader.pods_on(claim.node_name)
+    # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
+    left = {*describe_held_pods(reader, safety, claim), *tied_pods(reader, pods)}
+    return [pod for pod in movable_pods(pods, now) if pod.key not in left]
 
 
 def pods_for_successor(reader: Reader, claim: Claim, node: Node) -> tuple[Pod, ...]:
@@ -72,8 +81,7 @@ def _later_pods(
         return frozenset()
     # The round must not change while it waits for its node, so the time is that of its start.
     now = claim.started_at if isinstance(claim.started_at, datetime) else claim.created
-    held = describe_held_pods(reader, Safety(), claim)
-    movable = {pod.key for pod in movable_pods(pods, now) if pod.key not in held}
+    movable = {pod.key for pod in pods_of_all_rounds(reader, Safety(), claim, now)}
     # The Pods that Karpenter drains leave at the very end, so the last round reserves their capacity.
     queue = sorted(
         reschedulable_pods(pods), key=lambda p: (p.key not in movable, p.critical, p.key)

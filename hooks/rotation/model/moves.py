@@ -30,7 +30,7 @@ class MovingWorkload:
     grace: int = 0
     """The seconds that an evicted Pod has to stop. A StatefulSet creates its replacement only afterwards."""
     staying: tuple[str, ...] = ()
-    """The names of the Pods that are left for a later round, or for Karpenter to force."""
+    """The names of the Pods that are left for a later round, or for Karpenter."""
     since: datetime | None = None
     """When the current wait began, or None if the workload is done or its turn has not come."""
     awaits_replacement: bool = False

@@ -131,6 +131,9 @@ class Reader(Protocol):
         Return ``volume`` unchanged if the PersistentVolume cannot be found.
         """
 
+    def is_single_node_claim(self, namespace: str, claim: str) -> bool:
+        """Return whether only one node at a time can mount the volume of the named PersistentVolumeClaim."""
+
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return the maximum number of volumes that each CSI driver can attach to the Node, by driver name.
 
@@ -174,6 +177,7 @@ class CachingReader:
         self.unscheduled_pods = _cached(reader.unscheduled_pods)
         self.daemon_sets = _cached(reader.daemon_sets)
         self.volume_limits = _cached(reader.volume_limits)
+        self.is_single_node_claim = _cached(reader.is_single_node_claim)
         self.is_rolled = _cached(reader.is_rolled)
         self.move_refusals = reader.move_refusals
 

@@ -149,6 +149,9 @@ class Live:
         del namespace, deployment
         return False
 
+    def is_single_node_claim(self, _namespace: str, _claim: str) -> bool:
+        return False
+
     def move_refusals(self, _node: str) -> MoveRefusals:
         return MoveRefusals()
 

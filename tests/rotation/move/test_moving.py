@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace
+from functools import partial
 from itertools import pairwise
 
 import pytest
@@ -33,8 +35,8 @@ from tests.rotation.move.nights import (
     service,
     with_features,
 )
-from tests.scenarios.manifests import CPU
 from tests.scenarios.stage import Object
+from tests.scenarios.wishes import CPU
 from tests.twin import catalogue
 from tests.twin.apps import SMALL, App
 from tests.twin.clusters import HOUR, MINUTE, Arrival
@@ -85,6 +87,32 @@ def test_pods_that_cannot_be_watched_are_left_to_one_drain_at_night() -> None:
     )
     assert {namespace_of(pod) for _, pod in evictions(run)} == {"web"}
     assert len(events(run, "MoveStarted")) == 1
+    assert remaining_old_nodes(run) == []
+
+
+def sharing_a_volume(it: App, mode: str) -> None:
+    it.create("v1", "PersistentVolumeClaim", {"accessModes": [mode]}, name="data")
+    it.deploy(2, it.template(SMALL, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]))
+
+
+def attracting_each_other(it: App) -> None:
+    term = {"topologyKey": names.HOSTNAME_LABEL, "labelSelector": {"matchLabels": {"app": it.name}}}
+    affinity = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    it.deploy(2, it.template(SMALL, affinity=affinity))
+
+
+@pytest.mark.parametrize(
+    ("pair", "moved"),
+    [
+        (attracting_each_other, 0),
+        (partial(sharing_a_volume, mode="ReadWriteOnce"), 0),
+        (partial(sharing_a_volume, mode="ReadWriteMany"), 2),
+    ],
+    ids=["affinity", "ReadWriteOnce", "ReadWriteMany"],
+)
+def test_pods_that_must_share_a_node_are_left_to_karpenter(pair: Callable[[App], None], moved: int) -> None:
+    run = night(Arrival("pair", pair, ZERO), service("web", 2), until=70 * MINUTE)
+    assert (len(evictions(run, "pair")), len(evictions(run, "web"))) == (moved, 2)
     assert remaining_old_nodes(run) == []
 
 
