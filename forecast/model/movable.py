@@ -40,7 +40,9 @@ def movable_pods_of(
     on_node = fleet.pods_on(claim.node_name)
     budgets = pdbs_after_failover(fleet, safety, on_node)
     tied = tied_pods(fleet, on_node)
-    pods = [pod for pod in movable_pods(on_node, now) if pod.key not in held and pod.key not in tied]
+    pods = [
+        pod for pod in movable_pods(on_node, now) if pod.key not in held and pod.key not in tied
+    ]
     # A Pod that is not Ready now is assumed to stay so.
     patience = safety.recovery_timeout
     later = add_clamped(now, patience)

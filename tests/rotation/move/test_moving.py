@@ -92,7 +92,12 @@ def test_pods_that_cannot_be_watched_are_left_to_one_drain_at_night() -> None:
 
 def sharing_a_volume(it: App, mode: str) -> None:
     it.create("v1", "PersistentVolumeClaim", {"accessModes": [mode]}, name="data")
-    it.deploy(2, it.template(SMALL, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]))
+    it.deploy(
+        2,
+        it.template(
+            SMALL, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+        ),
+    )
 
 
 def attracting_each_other(it: App) -> None:
@@ -110,7 +115,9 @@ def attracting_each_other(it: App) -> None:
     ],
     ids=["affinity", "ReadWriteOnce", "ReadWriteMany"],
 )
-def test_pods_that_must_share_a_node_are_left_to_karpenter(pair: Callable[[App], None], moved: int) -> None:
+def test_pods_that_must_share_a_node_are_left_to_karpenter(
+    pair: Callable[[App], None], moved: int
+) -> None:
     run = night(Arrival("pair", pair, ZERO), service("web", 2), until=70 * MINUTE)
     assert (len(evictions(run, "pair")), len(evictions(run, "web"))) == (moved, 2)
     assert remaining_old_nodes(run) == []
