@@ -76,7 +76,12 @@ e2e-upgrade: $(VENV)/.wheel ## upgrade from the previous release during rotation
 	$(RUN) pytest tests/e2e/upgrade.py $(ARGS)
 
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
-	$(VENV)/bin/python -P tests/node/launch.py $(ARGS)
+	$(VENV)/bin/python -P tests/node/launch.py tests/node $(ARGS)
+
+.PHONY: e2e-requests
+e2e-requests: $(VENV)/.wheel ## count the requests that fail while Karpenter or noderotation replaces a real node (needs the same as e2e-node)
+	$(VENV)/bin/python -P tests/node/launch.py tests/node/traffic/nights.py $(ARGS); \
+		status=$$?; PYTHONPATH=. $(RUN) tests.node.traffic.results && exit $$status
 
 search: $(VENV)/.wheel ## search 100,000 states of a small simulated cluster for a violated guarantee
 	PYTHONHASHSEED=0 $(RUN) pytest tests/search -s $(ARGS)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -27,7 +27,7 @@ from tests.shipped.shell import output
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        if item.path.parent == layout.HERE:
+        if item.path.is_relative_to(layout.HERE):
             item.add_marker(pytest.mark.timeout(1200))
 
 
@@ -78,7 +78,15 @@ def plane(registry: Registry) -> Iterator[ControlPlane]:
 
 
 @pytest.fixture(scope="session")
-def history(plane: ControlPlane, registry: Registry) -> Iterator[Recorder]:
+def chart_values() -> Sequence[str]:
+    """Further values of the chart, each as ``key=value``. A module can override this fixture."""
+    return ()
+
+
+@pytest.fixture(scope="session")
+def history(
+    plane: ControlPlane, registry: Registry, chart_values: Sequence[str]
+) -> Iterator[Recorder]:
     """Install the chart, start Metacontroller, and record every change from then on."""
     plane.api.apply(E2E / "crds")
     plane.api.apply(ROOT / "manifests" / "hooks" / "namespace.yaml")
@@ -89,6 +97,7 @@ def history(plane: ControlPlane, registry: Registry) -> Iterator[Recorder]:
         f"--set=image.repository={registry.fast}/{HOOKS},replicas=1",
         f"--set=placeholderImage={registry.fast}/pause:1",
         "--set-string=image.tag=1",
+        *(f"--set={value}" for value in chart_values),
     )
     # The cluster has no DNS. contain.sh has mounted this file over /etc/hosts.
     address = plane.api.get("Service", HOOKS, SYSTEM)["spec"]["clusterIP"]

@@ -1,4 +1,4 @@
-"""Runs the tests of this folder in namespaces of their own. ``make e2e-node`` calls this script.
+"""Runs tests of this folder in namespaces of their own, for ``make e2e-node`` and ``make e2e-requests``.
 
 The script first builds everything that needs the network. It then starts pytest without a route out,
 and finally removes the processes, cgroups and files of the run. Its arguments are passed to pytest.
@@ -47,6 +47,7 @@ def main() -> int:
         try:
             status = _run_tests(folder, variables)
         finally:
+            _keep_results(folder)
             if status != 0:
                 _keep_logs(folder)
         return status
@@ -60,6 +61,7 @@ def _build_programs(folder: Path) -> dict[str, str]:
     karpenter_source()
     build = ("env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-ldflags=-s -w")
     output(*build, "-o", folder / layout.SLEEPER, layout.HERE / "sleeper.go")
+    output(*build, "-o", folder / layout.SERVER, layout.HERE / "traffic" / "server.go")
     return {program.override: str(built[program.name].absolute()) for program in needed}
 
 
@@ -87,7 +89,7 @@ def _run_tests(folder: Path, variables: dict[str, str]) -> int:
         "HYPOTHESIS_STORAGE_DIRECTORY": str(folder / "hypothesis"),
     }
     network = (layout.BRIDGE, f"{layout.ADDRESS}/16", layout.SERVICES)
-    pytest = (sys.executable, "-P", "-m", "pytest", "-p", "no:cacheprovider", "-s", layout.HERE)
+    pytest = (sys.executable, "-P", "-m", "pytest", "-p", "no:cacheprovider", "-s")
     with child_cgroups(folder.name) as cgroups:
         command = [
             *("sh", "-ec", JOIN, "sh", *cgroups, "--"),
@@ -102,6 +104,12 @@ def _run_tests(folder: Path, variables: dict[str, str]) -> int:
                 return tests.wait()
             finally:
                 tests.kill()
+
+
+def _keep_results(folder: Path) -> None:
+    """Add the results of this run to those of earlier runs."""
+    if (folder / layout.RESULTS).exists():
+        shutil.copytree(folder / layout.RESULTS, layout.KEPT_RESULTS, dirs_exist_ok=True)
 
 
 def _keep_logs(folder: Path) -> None:

@@ -8,8 +8,13 @@ from pathlib import Path
 HERE = Path(__file__).parent
 FOLDER_VARIABLE = "NODEROTATION_NODE_FOLDER"
 """The launcher sets this variable to the only folder that the tests can write to."""
-SLEEPER, HOOKS_IMAGE = "sleeper", "hooks-image"
-"""The launcher builds this program and this OCI image layout in the folder."""
+SLEEPER, SERVER, HOOKS_IMAGE = "sleeper", "server", "hooks-image"
+"""The launcher builds these two programs and this OCI image layout in the folder."""
+MACHINE_IMAGE = "machine-image"
+"""A new machine's ``/var/lib`` begins as a copy of this subfolder."""
+RESULTS = "results"
+KEPT_RESULTS = HERE.parents[1] / "build" / "e2e-requests"
+"""The launcher copies the files in the subfolder ``RESULTS`` here."""
 
 BRIDGE = "pods"
 NETWORK = "10.88"

@@ -7,7 +7,7 @@ shift 2
 
 mount -t tmpfs run /run
 . "$(dirname "$0")/mount_proc.sh"
-mkdir "$folder/lib" "$folder/log"
+mkdir "$folder/log"
 mount --bind "$folder/lib" /var/lib
 mount --bind "$folder/log" /var/log
 mount --make-rshared /

@@ -9,6 +9,7 @@ from __future__ import annotations
 import itertools
 import json
 import os
+import shutil
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -69,6 +70,8 @@ class Machines:
         self._pause = pause
         self._numbers = itertools.count(1)
         self._running: dict[str, Child] = {}
+        self._image = layout.folder() / layout.MACHINE_IMAGE
+        self._image.mkdir()
 
     @contextmanager
     def following_nodes(self) -> Iterator[None]:
@@ -105,6 +108,7 @@ class Machines:
     def _start(self, node: str, kubelet: Path) -> Child:
         folder = layout.folder() / "machines" / node
         (folder / "cni").mkdir(parents=True)
+        shutil.copytree(self._image, folder / "lib")
         (folder / "cni" / "pods.conflist").write_text(json.dumps(_network(next(self._numbers))))
         (folder / "kubelet.json").write_text(json.dumps(KUBELET))
         (folder / "containerd.toml").write_text(

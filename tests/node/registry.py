@@ -61,11 +61,18 @@ class Registry:
             "pause": (layout.folder() / layout.SLEEPER).read_bytes(),
             "data": name.encode() + b"".join(random.randbytes(MEGABYTE) for _ in range(megabytes)),
         }
+        self._push_files(name, files, ["/pause", *arguments])
+
+    def push_program(self, name: str, program: Path) -> None:
+        """Push ``name:1``, which has only this statically linked program."""
+        self._push_files(name, {name: program.read_bytes()}, [f"/{name}"])
+
+    def _push_files(self, name: str, files: dict[str, bytes], entrypoint: list[str]) -> None:
         layer = self._push_blob(name, _archive(files)) | {"mediaType": f"{OCI}.layer.v1.tar"}
         settings = {
             "os": "linux",
             "architecture": output("dpkg", "--print-architecture"),
-            "config": {"Entrypoint": ["/pause", *arguments], "User": "65535:65535"},
+            "config": {"Entrypoint": entrypoint, "User": "65535:65535"},
             "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
         }
         config = self._push_blob(name, json.dumps(settings).encode())
@@ -135,21 +142,30 @@ def running_registry() -> Iterator[Registry]:
     passwords.write_text(f"{USER}:{PASSWORD_HASH}\n")
     auth = {"htpasswd": {"realm": "tests", "path": str(passwords)}}
     with ExitStack() as running:
-        for name, port, more in (("registry", fast, {}), ("private", private, {"auth": auth})):
-            storage = {"rootdirectory": str(layout.folder() / "registry")}
-            settings = {
-                "version": "0.1",
-                "storage": {"filesystem": storage, "delete": {"enabled": True}},
-                "http": {"addr": f"127.0.0.1:{port}"},
-                **more,
-            }
-            file = layout.folder() / f"{name}.json"
-            file.write_text(json.dumps(settings))
-            child = Child(name, ("docker-registry", "serve", str(file)), layout.folder())
-            running.callback(child.stop)
-            child.await_healthy(answers(f"http://127.0.0.1:{port}/"))
+        running.callback(start_registry("registry", fast).stop)
+        running.callback(start_registry("private", private, auth=auth).stop)
         slow = running.enter_context(throttled(fast, RATE))
         yield Registry(*(f"127.0.0.1:{port}" for port in (fast, slow, private)))
+
+
+def start_registry(name: str, port: int, **more_settings: object) -> Child:
+    """Start a registry process, and return it once it serves. All such processes have the same images."""
+    storage = {"rootdirectory": str(layout.folder() / "registry")}
+    settings = {
+        "version": "0.1",
+        "storage": {"filesystem": storage, "delete": {"enabled": True}},
+        "http": {"addr": f"127.0.0.1:{port}"},
+        **more_settings,
+    }
+    file = layout.folder() / f"{name}.json"
+    file.write_text(json.dumps(settings))
+    child = Child(name, ("docker-registry", "serve", str(file)), layout.folder())
+    try:
+        child.await_healthy(answers(f"http://127.0.0.1:{port}/"))
+    except BaseException:
+        child.stop()
+        raise
+    return child
 
 
 def _call(method: str, url: str, body: bytes = b"", kind: str = MANIFEST) -> requests.Response:

@@ -1,0 +1,162 @@
+"""Counts the requests that fail while a real node is replaced. ``make e2e-requests`` runs this file.
+
+``docs/development/testing.md`` describes the method.
+"""
+
+from __future__ import annotations
+
+import itertools
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager, closing, nullcontext
+
+import pytest
+
+from simulator.verdict.queries import is_ready
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.drain.shapes import node
+from tests.e2e.history import Recorder
+from tests.manifest_files import ROOT
+from tests.node import layout
+from tests.node.pool import PATIENCE
+from tests.node.registry import Registry
+from tests.node.traffic import results, servers, timers
+from tests.node.traffic.client import RATE, Request, send_requests
+from tests.node.traffic.faults import ServersRegistry, crashing_on_new_nodes
+from tests.node.traffic.night import Night
+from tests.node.traffic.results import Arm, Result, Situation, cell_name
+from tests.shipped.shell import output
+from tests.support.waiting import wait_until
+
+CELLS = [
+    pytest.param(arm, situation, id=cell_name(arm, situation))
+    for situation in Situation
+    for arm in Arm
+]
+
+
+@pytest.fixture(scope="session")
+def chart_values() -> Sequence[str]:
+    return (
+        "moveFirst.enabled=true",
+        "drain.enabled=true",
+        "drain.certificate=generated",
+        "drain.replicas=1",
+        f"drain.rolloutTimeout={timers.ROLLOUT_TIMEOUT}s",
+        f"drain.enabledAnnotation={servers.GRACEFUL_DRAIN}",
+    )
+
+
+@pytest.fixture(scope="session")
+def servers_registry(registry: Registry) -> Iterator[ServersRegistry]:
+    registry.push_program("server", layout.folder() / layout.SERVER)
+    with closing(ServersRegistry()) as running:
+        yield running
+
+
+@pytest.fixture(scope="session")
+def _other_nodes(plane: ControlPlane) -> None:
+    """Add the nodes for two of the three spread replicas, and wait until they accept Pods."""
+    names = ("other-1", "other-2")
+    for name in names:
+        other = node(name, name)
+        other["metadata"]["labels"]["pool"] = servers.OTHER_NODES
+        plane.api.apply_objects(other)
+
+    def accept_pods() -> bool:
+        nodes = [plane.api.get("Node", name) for name in names]
+        return all(is_ready(one) and not one["spec"].get("taints") for one in nodes)
+
+    wait_until("the other nodes accept Pods", accept_pods, PATIENCE)
+
+
+@pytest.fixture
+def night(
+    plane: ControlPlane, history: Recorder, _other_nodes: None, arm: Arm, situation: Situation
+) -> Iterator[Night]:
+    made = Night(plane.api, history, cell_name(arm, situation), arm)
+    yield made
+    made.remove()
+
+
+@pytest.mark.parametrize(("arm", "situation"), CELLS)
+def test_a_night(
+    night: Night, servers_registry: ServersRegistry, arm: Arm, situation: Situation
+) -> None:
+    commit = output("git", "-C", ROOT, "describe", "--always", "--dirty")
+    night.create(f"{servers_registry.address}/server:1")
+    addresses = night.addresses()
+    _check_routing(night)
+    # Drift needs a new template. Otherwise only the faulty nodes have one, so that noderotation has no
+    # reason to be careful in the other situations.
+    if arm is Arm.DRIFT or situation is Situation.CRASH:
+        night.change_template()
+
+    with ThreadPoolExecutor(1) as client:
+        with _fault(situation, servers_registry):
+            night.begin()
+            began = time.monotonic()
+            sending = client.submit(send_requests, addresses, timers.NIGHT)
+            time.sleep(timers.FAULT)
+        night.restart_failing_pods()
+        requests = sending.result()
+
+    result = Result(
+        commit=commit,
+        sent=timers.NIGHT * RATE,
+        failed={name: len(_failed(requests, name)) for name in addresses},
+        is_replaced=not night.has_old_node(),
+        outages=[outage for name in addresses for outage in _outages(requests, name)],
+        events=night.events(began),
+    )
+    print(f"\nFailed requests of {result.sent}: {result.failed}", *result.outages, sep="\n")
+
+    # An arm that did nothing would lose no request, and an unfinished outage would be counted in part.
+    events = "\n".join(result.events)
+    if situation is Situation.HEALTHY:
+        assert result.is_replaced, f"The old node was not replaced.\n{events}"
+    else:
+        assert night.has_met_fault(), f"No Pod met the fault.\n{events}"
+    assert night.has_all_replicas(), f"The workloads have not recovered.\n{events}"
+    results.save(cell_name(arm, situation), result)
+
+    if arm is Arm.MOVEFIRST:
+        assert result.outages == [], events
+
+
+def _check_routing(night: Night) -> None:
+    """Verify that every Pod gets requests, and that none fails while no node is being replaced."""
+    addresses = night.addresses()
+    wait_until(
+        "kube-proxy routes to each Service",
+        lambda: not any(request.error for request in send_requests(addresses, 1)),
+        PATIENCE,
+    )
+    # After this time, noderotation also counts the old node's template as tested.
+    requests = send_requests(addresses, timers.CANARY_SOAK)
+    assert [request for request in requests if request.error] == []
+    pods = {pod["metadata"]["name"] for pod in night.pods()}
+    assert {request.pod for request in requests} == pods
+
+
+def _fault(situation: Situation, registry: ServersRegistry) -> AbstractContextManager[None]:
+    if situation is Situation.REGISTRY:
+        return registry.down()
+    if situation is Situation.CRASH:
+        return crashing_on_new_nodes()
+    return nullcontext()
+
+
+def _failed(requests: Sequence[Request], service: str) -> list[Request]:
+    return [request for request in requests if request.service == service and request.error]
+
+
+def _outages(requests: Sequence[Request], service: str) -> Iterator[str]:
+    """Describe each unbroken series of failed requests to a Service."""
+    to_service = [request for request in requests if request.service == service]
+    for has_failed, group in itertools.groupby(to_service, lambda request: bool(request.error)):
+        if has_failed:
+            series = list(group)
+            errors = ", ".join(sorted({request.error for request in series}))
+            yield f"{service}: from second {series[0].second} to {series[-1].second} ({errors})"

@@ -1,0 +1,110 @@
+"""The manifests of the three workloads. All run the same server, and shut down in the same way."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from tests.e2e.api import Object
+from tests.node.traffic import timers
+from tests.scenarios.manifests import NAMESPACE
+
+PORT = 8080
+OTHER_NODES = "other-nodes"
+"""The label ``pool`` of the two nodes that are not replaced."""
+GRACEFUL_DRAIN = "noderotation-e2e/graceful-drain"
+"""The graceful drain protects only the Deployments on which this annotation is "true"."""
+FAULTS = "/var/lib/faults"
+CRASH_FILE = f"{FAULTS}/crash"
+"""A server crashes when it starts on a node that has this file."""
+
+
+@dataclass(frozen=True)
+class Workload:
+    """A Deployment with a Service. If ``is_spread``, it has a PDB, and each Pod has its own node."""
+
+    name: str
+    replicas: int
+    is_spread: bool = False
+
+
+WORKLOADS = (Workload("single", 1), Workload("three", 3, is_spread=True), Workload("two", 2))
+
+
+def app_name(pool: str, workload: Workload) -> str:
+    """Return the name of the workload's Deployment, Service and PDB."""
+    return f"{pool}-{workload.name}"
+
+
+def manifests(pool: str, workload: Workload, image: str, *, graceful_drain: bool) -> list[Object]:
+    """Return the objects of a workload that runs on the NodePool ``pool``."""
+    name = app_name(pool, workload)
+    labels = {"pool": pool, "app": name}
+    metadata = {"name": name, "namespace": NAMESPACE}
+    deployment = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {**metadata, "annotations": {GRACEFUL_DRAIN: str(graceful_drain).lower()}},
+        "spec": {
+            "replicas": workload.replicas,
+            "selector": {"matchLabels": labels},
+            "template": {
+                "metadata": {"labels": labels},
+                "spec": _pod_spec(image) | _placement(pool, workload),
+            },
+        },
+    }
+    service = {
+        "apiVersion": "v1",
+        "kind": "Service",
+        "metadata": metadata,
+        "spec": {"selector": labels, "ports": [{"port": 80, "targetPort": PORT}]},
+    }
+    if not workload.is_spread:
+        return [deployment, service]
+    budget = {
+        "apiVersion": "policy/v1",
+        "kind": "PodDisruptionBudget",
+        "metadata": metadata,
+        "spec": {"maxUnavailable": 1, "selector": {"matchLabels": labels}},
+    }
+    return [deployment, service, budget]
+
+
+def _pod_spec(image: str) -> Object:
+    container = {
+        "name": "server",
+        "image": image,
+        "args": [
+            f"--listen=:{PORT}",
+            f"--startup={timers.STARTUP}s",
+            f"--work={timers.WORK}s",
+            f"--crash-if-exists={CRASH_FILE}",
+        ],
+        # The request is also the server's share of a busy machine. Five such Pods still fit on a node.
+        "resources": {"requests": {"cpu": "300m"}},
+        "readinessProbe": {"httpGet": {"path": "/ready", "port": PORT}, "periodSeconds": 1},
+        # The server keeps running until kube-proxy has stopped sending it new connections.
+        "lifecycle": {"preStop": {"sleep": {"seconds": timers.PRE_STOP}}},
+        "volumeMounts": [{"name": "faults", "mountPath": FAULTS, "readOnly": True}],
+    }
+    return {
+        "terminationGracePeriodSeconds": timers.POD_GRACE_PERIOD,
+        "containers": [container],
+        "volumes": [{"name": "faults", "hostPath": {"path": FAULTS, "type": "DirectoryOrCreate"}}],
+    }
+
+
+def _placement(pool: str, workload: Workload) -> Object:
+    if not workload.is_spread:
+        return {"nodeSelector": {"pool": pool}}
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    nodes = {"key": "pool", "operator": "In", "values": [pool, OTHER_NODES]}
+    siblings = {
+        "topologyKey": "kubernetes.io/hostname",
+        "labelSelector": {"matchLabels": {"app": app_name(pool, workload)}},
+    }
+    affinity = {
+        "nodeAffinity": {required: {"nodeSelectorTerms": [{"matchExpressions": [nodes]}]}},
+        "podAntiAffinity": {required: [siblings]},
+    }
+    return {"affinity": affinity}
