@@ -233,7 +233,7 @@ class Fleet:
 
     def is_single_node_claim(self, namespace: str, claim: str) -> bool:
         """Return whether only one node at a time can mount the volume of the named PersistentVolumeClaim."""
-        return bool(self.single_node_claims.get((namespace, claim)))
+        return bool(self._is_single_node(namespace, claim))
 
     def volume_limits(self, node: str) -> Mapping[str, int | None] | None:
         """Return None, because the forecast does not know how many volumes a Node can attach."""

@@ -112,6 +112,9 @@ class NodeLives:
         """Return until when a rotation or a closing keeps ``do-not-disrupt`` on the Node, or else None."""
         model = self._model
         real = model.cluster.node(node.claim.node_name)
+        # After a return, the old node stays protected until it is rotated.
+        if model.policy.move_first and model.pool.returns.of_claim(node.claim.name):
+            return NEVER
         for each in model.state.in_progress:
             if each is node or (real and real.surge_for == each.claim.name):
                 return each.attempts[-1].end or NEVER

@@ -19,6 +19,7 @@ from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import LIST_LIMIT, ReadError
 from hooks.rotation.move.movable import hung_pods, movable_pods, pods_that_close
 from hooks.rotation.move.plan import plan_workloads
 from hooks.rotation.move.progress import read_members, read_progress
@@ -65,13 +66,18 @@ def _continued(
     now: datetime,
 ) -> Iterator[MovableWorkload]:
     """Yield the workloads of a move in progress, with the replacements that are already on their way."""
-    for progress in read_progress(fleet, move, claim.node_name, now):
+    try:
+        workloads = read_progress(fleet, move, claim.node_name, now)
+    except ReadError:
+        # The hook server cannot continue such a move either, and reports that itself.
+        return
+    for progress in workloads:
         # The graceful drain keeps the old Pod until the awaited one is Ready.
         left = () if progress.is_restarted and progress.outstanding else pods
         workload = _workload(fleet, claim, progress.record, left, budgets)
         waited = now - (progress.record.since or now)
         rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
-        awaited = (rest,) * progress.outstanding
+        awaited = (rest,) * min(progress.outstanding, LIST_LIMIT)
         yield replace(workload, awaited=awaited, replaced=tuple(progress.working))
 
 

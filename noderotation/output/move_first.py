@@ -6,6 +6,7 @@ A NodePool with another strategy gets neither.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.move_status import describe_expiry, describe_problem, return_advice
@@ -14,6 +15,10 @@ from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.simulated_node import Attempt
 from forecast.wording import counted, roughly
 from hooks.rotation.model.reasons import Reason
+
+_DESCRIBED_REASONS: Final = frozenset(
+    {Reason.MOVING_PODS, Reason.RETURNING, Reason.REPEATED_RETURNS, Reason.MOVE_NOT_PERMITTED}
+)
 
 
 def describe_move(progress: RotationProgress) -> str:
@@ -51,6 +56,8 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     returning = {each.claim.name for each in rotations if each.move and each.move.returned}
     returned = [each for each in status.safety.returned if each.claim.name not in returning]
     yield from (each.description for each in returned)
+    if status.reason is Reason.REPEATED_RETURNS:
+        yield "No further rotation starts in this window, because two moves in a row went back."
     if returned:
         yield return_advice(status.pool)
 
@@ -61,7 +68,7 @@ def repeats_detail(status: PoolStatusReport) -> bool:
         # A node can also wait because one of its workloads has failed on another node.
         returned = (f"NodeClaim {each.claim.name}:" for each in status.safety.returned)
         return status.detail.startswith(tuple(returned))
-    return status.reason in {Reason.MOVING_PODS, Reason.RETURNING, Reason.MOVE_NOT_PERMITTED}
+    return status.reason in _DESCRIBED_REASONS
 
 
 def status_fields(status: PoolStatusReport) -> dict[str, object]:

@@ -244,6 +244,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "daemon_set",
         "daemon_sets",
         "is_rolled",
+        "is_single_node_claim",
         "volume_limits",
     }
     reads = {name for name in vars(Reader) if not name.startswith("_")}

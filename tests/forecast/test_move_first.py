@@ -259,6 +259,24 @@ def test_without_the_permission_a_node_is_drained_in_its_last_window(
     assert prose("status", *world).count(PROBLEM) == 1
 
 
+def test_two_returns_in_a_row_end_the_window_for_all_nodes() -> None:
+    marks = ours(returns=returns(("a", "-5m"), ("b", "-2m")), due_before=at("0s"))
+    rules = policy("23:00-01:00", strategy="MoveFirst")
+    world = (rules, pool(marks=marks), node("a", "80h"), node("b", "81h"), node("c", "90h"))
+    text = prose("status", *world)
+    assert "because two moves in a row went back" in text
+    assert (text.count(CAUSE), text.count("noderotation resume api")) == (2, 1)
+    assert starts(planned(*world)) == "c 2 23:00, a 2 23:25, b 2 23:50"
+
+
+def test_karpenter_does_not_replace_a_drifted_node_to_which_a_move_went_back() -> None:
+    old = node("a", "300h")
+    old["items"][0]["status"]["conditions"].append({"type": "Drifted", "status": "True"})
+    rules = policy(strategy="MoveFirst", rotateDrifted=True)
+    plan = planned(rules, pool(marks=ours(returns=returns(("a", "-5m")))), old)
+    assert (starts(plan), plan["drifted"][0]["start"]) == ("a 2 02:00", None)
+
+
 def test_a_primary_beside_its_replica_is_rotated_only_with_a_move() -> None:
     instances = pods("db", "a", 2) + pods("db", "new", 1)
     for each, role in zip(instances, ("primary", "replica", "replica"), strict=True):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
@@ -117,3 +118,31 @@ def test_after_returns_the_nodes_wait_for_the_next_window() -> None:
         set_image(world, "20s")
         made = compare(stage, [world], replace(ASSUMED, span=30 * MINUTE))
     assert (planned(made)[0].at, len(planned(made))) == (second, 4)
+
+
+def test_status_resume_and_abort_work_on_a_running_cluster() -> None:
+    def status() -> Any:
+        ran = stage.command("status", "w0", "-o", "json", "--at", stamp(stage.now()))
+        return json.loads(ran.output)["pools"][0]
+
+    with EmbeddedStage("w") as stage:
+        world = a_pool(stage, "500m", web=(2, "20s"))
+        (old,) = world.claims()
+        set_image(world, "never")
+        rotate_all(stage, world, safety={"recoveryTimeout": "2m", "canarySoak": "10m"})
+        stage.pause(6 * 60)
+        waiting = status()
+        assert (waiting["reason"], waiting["returns"][0]["nodeClaim"]) == (
+            "WaitingAfterReturn",
+            old,
+        )
+        set_image(world, "20s")
+        assert f"Ended the wait of NodeClaim {old}" in stage.command("resume", "w0").output
+        stage.pause(4 * 60)
+        move = status()["rotations"][0]["move"]
+        assert (move["movedPods"], "canarySoak" in move["awaited"]) == (2, True)
+        assert stage.command("abort", "w0").status == 0
+        stage.pause(30)
+        assert status()["phase"] == "Idle"
+        assert not world.is_deleting(old)
+        assert not world.node_of(old)["spec"].get("unschedulable")
