@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from statistics import median_low
@@ -12,6 +12,7 @@ from forecast.model.evictions import POD_START
 from forecast.model.fleet import Fleet
 from forecast.model.move_pace import MovablePods, MovableWorkload
 from hooks.rotation.checks.drain_blockers import pdbs_after_failover
+from hooks.rotation.checks.rounds import pods_of_all_rounds
 from hooks.rotation.health.recovery import MAX_STARTUP
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ZERO, add_clamped
@@ -20,10 +21,9 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import LIST_LIMIT, ReadError
-from hooks.rotation.move.movable import hung_pods, movable_pods, pods_that_close
+from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.move.plan import plan_workloads
 from hooks.rotation.move.progress import read_members, read_progress
-from hooks.rotation.move.ties import tied_pods
 
 _POD_STOP: Final = timedelta(seconds=10)
 """How long an evicted Pod is assumed to take to stop, unless its grace period is shorter."""
@@ -32,18 +32,12 @@ _MAX_SAMPLE: Final = 15
 
 
 def movable_pods_of(
-    fleet: Fleet, safety: Safety, claim: Claim, held: Container[str], now: datetime
+    fleet: Fleet, safety: Safety, claim: Claim, now: datetime
 ) -> MovablePods | None:
-    """Return what a move has yet to take off the node, or None if a rotation would move nothing.
-
-    ``held`` names the Pods that can never be evicted.
-    """
+    """Return what a move has yet to take off the node, or None if a rotation would move nothing."""
     on_node = fleet.pods_on(claim.node_name)
     budgets = pdbs_after_failover(fleet, safety, on_node)
-    tied = tied_pods(fleet, on_node)
-    pods = [
-        pod for pod in movable_pods(on_node, now) if pod.key not in held and pod.key not in tied
-    ]
+    pods = pods_of_all_rounds(fleet, safety, claim, now)
     # A Pod that is not Ready now is assumed to stay so.
     patience = safety.recovery_timeout
     later = add_clamped(now, patience)

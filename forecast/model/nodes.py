@@ -105,7 +105,7 @@ def existing_nodes_of(
             job_wait=waits.get(claim.node_name),
         )
         if moves_first:
-            movable = movable_pods_of(fleet, policy.safety, claim, load.held, obs.now)
+            movable = movable_pods_of(fleet, policy.safety, claim, obs.now)
             load = replace(load, movable=movable)
         elif surging:
             load = replace(load, missing_failover=_missing_failover(fleet, policy.safety, claim))

@@ -42,6 +42,8 @@ def describe_move(progress: RotationProgress) -> str:
         f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
         f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} moved."
     )
+    if move.has_next_round:
+        text += " The other Pods follow in a later round, onto another new node."
     if move.awaited:
         text += f" noderotation is waiting for {move.awaited}."
     return text

@@ -210,6 +210,11 @@ def test_a_move_that_stops_keeps_its_node(world: list[Object], begins: str) -> N
     assert "drain" not in prose("status", *world).lower()
 
 
+def test_a_round_says_that_other_pods_follow() -> None:
+    text = prose("status", *moving(replace(MOVE, has_next_round=True)))
+    assert "1 of 3 Pods moved. The other Pods follow in a later round" in text
+
+
 def test_a_return_in_progress_is_shown_once_with_its_cause_and_the_expiry() -> None:
     failed = replace(MOVE.workloads[0], failed_at=NOW)
     move = replace(MOVE, workloads=(failed,), returned=NOW, cause=CAUSE)
