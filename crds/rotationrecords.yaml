@@ -140,11 +140,15 @@ spec:
                 attempt:
                   type: integer
                   minimum: 1
-                  description: One more than the number of the node's earlier failed attempts.
+                  description: >-
+                    One more than the number of the node's earlier failed attempts, apart from moves that went
+                    back.
                 mode:
                   type: string
                   maxLength: 253
-                  description: Surge, Recreate or Fallback.
+                  description: >-
+                    Surge, MoveFirst, Recreate or Fallback. An attempt under the strategy MoveFirst has the
+                    mode Surge unless it came to moving Pods.
                 inWindow:
                   type: boolean
                   description: Whether the attempt started inside a maintenance window.
@@ -246,6 +250,12 @@ spec:
                       type: string
                       format: date-time
                       description: When the successor was ready.
+                    returnedAt:
+                      type: string
+                      format: date-time
+                      description: >-
+                        When the move began to go back, because a new Pod was not Ready in time. The message
+                        gives the cause.
                     drainStartedAt:
                       type: string
                       format: date-time
@@ -441,7 +451,7 @@ spec:
                             mode:
                               type: string
                               maxLength: 253
-                              description: Surge, Recreate or Fallback.
+                              description: Surge, MoveFirst, Recreate or Fallback.
                             inWindow:
                               type: boolean
                               description: Whether the attempt started inside a maintenance window.
@@ -490,6 +500,14 @@ spec:
                               type: string
                               format: date-time
                               description: When the successor was ready.
+                            returnedAt:
+                              type: string
+                              format: date-time
+                              description: When the move began to go back.
+                            returnCause:
+                              type: string
+                              maxLength: 1024
+                              description: Why the move went back.
                             endedAt:
                               type: string
                               format: date-time

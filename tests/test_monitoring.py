@@ -119,6 +119,8 @@ def test_a_placeholder_is_let_in_to_by_nobody() -> None:
 def test_how_grave_each_alert_is() -> None:
     assert {name: rule["labels"] for name, rule in ALERTS.items()} == {
         "NodeRotationHalted": {"severity": "critical"},
+        "NodeRotationMoveReturned": {"severity": "critical"},
+        "NodeRotationMoveNotPermitted": {"severity": "warning"},
         "NodeRotationDriftLoop": {"severity": "warning"},
         "NodeRotationLastChance": {"severity": "warning"},
         "NodeRotationLastWindowMissed": {"severity": "warning"},

@@ -35,12 +35,13 @@ from tests.monitoring_files import (
 )
 from tests.promql import grouped_by, selectors
 from tests.support.event_kinds import EVENT_KINDS
-from tests.telemetry.halts import HALT
+from tests.telemetry.halts import HALT, RETURN
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
 RECORDED = {
     "nodepool_outcome:noderotation_completed:increase1h": ("nodepool", "outcome"),
+    "nodepool:noderotation_returns:increase1h": ("nodepool",),
     "nodepool:noderotation_nothing_to_do:timestamp": ("nodepool",),
     "nodepool:noderotation_getting_on:timestamp": ("nodepool",),
     "nodepool:noderotation_running:last": ("nodepool",),
@@ -53,6 +54,9 @@ VALUES = {
     "hook": {names.SYNC_NODEPOOL},
     "status": {"200"},
     "nodepool": {".*", "api"},
+    # tests/monitoring_files.py puts this value into each query of an alert's description.
+    "node": {"api"},
+    "returned_at": {"api"},
 }
 """The values that a query may match for each label."""
 REASONS_PAGE = (ROOT / "docs" / "reasons.md").read_text()
@@ -76,9 +80,8 @@ def exported(metrics: Metrics) -> set[str]:
 def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says() -> None:
     metrics = Metrics()
     metrics.add(RolloutMetrics())
-    metrics.set_pool_gauges(
-        "api", PoolGauges(period=timedelta(days=1), halt=HALT, pre_pull=True), Reason.HALTED
-    )
+    figures = PoolGauges(period=timedelta(days=1), halt=HALT, returns=(RETURN,), pre_pull=True)
+    metrics.set_pool_gauges("api", figures, Reason.HALTED)
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
     metrics.observe_hook_call(names.SYNC_NODEPOOL, 200, 0.01, 10)
     metrics.count_api_call("get", "nodes", "ok")
@@ -182,7 +185,7 @@ def test_an_alert_speaks_of_labels_that_it_has(alert: str) -> None:
     }
     spoken = set(re.findall(r"\$labels\.(\w+)", " ".join(rule["annotations"].values())))
     assert spoken <= kept
-    assert spoken == (kept & {"nodepool"})
+    assert spoken == (kept & {"nodepool", "node", "returned_at"})
 
 
 def test_a_legend_of_the_dashboard_names_labels_that_its_query_keeps() -> None:

@@ -14,6 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane, Mode, lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -31,16 +32,22 @@ _MAX_FORCED_PODS: Final = 250
 MAX_MESSAGE: Final = 1024
 """The longest message that the CRDs allow, in a record and in an inventory."""
 _MODES: Final = {Mode.SURGE: "Surge", Mode.RECREATE: "Recreate", Mode.FALLBACK: "Fallback"}
+_MOVE_FIRST: Final = "MoveFirst"
+"""The mode that a surge has from the decision to move the Pods."""
 _START_DELAY: Final = timedelta(minutes=1)
 """How long after the choice of a node its attempt still counts as started in the same window."""
 _STEPS_THAT_KEEP_THE_NODE: Final = frozenset(
     {
         Step.ROLL_BACK,
+        Step.END_MOVE,
         Step.ABORT_FALLBACK,
         Step.WITHDRAW_FALLBACK,
         Step.GIVE_WAY,
         Step.GOVERNANCE_LOST,
     }
+)
+_ROUND_ENDED: Final = (
+    "The new node had no room for more Pods. The rotation continued with another round."
 )
 _WITHOUT_DETAILS: Final = {
     Outcome.FAILED: "The attempt failed and was rolled back. The cause was not recorded.",
@@ -75,10 +82,22 @@ def current_attempt(
         number=number,
         reason=_why_started(pool, claim, policy, started),
     )
+    if claim.move is not None:
+        attempt = replace(attempt, mode=_MOVE_FIRST)
+    attempt = with_return(attempt, pool, claim.name, NEVER)
     new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
     if new is None:
         return attempt
     return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))
+
+
+def with_return(attempt: Attempt, pool: Pool, claim: str, before: datetime) -> Attempt:
+    """Return the attempt with its return, if the NodePool records one between its start and ``before``."""
+    for each in pool.returns.of_claim(claim):
+        if attempt.started_at < each.at <= before:
+            cause = each.cause[:MAX_MESSAGE]
+            return replace(attempt, mode=_MOVE_FIRST, returned_at=each.at, return_cause=cause)
+    return attempt
 
 
 def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Attempt:
@@ -89,7 +108,7 @@ def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Att
     return replace(
         Attempt(started) if move is None else attempt_of_move(move),
         started_at=started,
-        mode=_MODES[lane.mode],
+        mode=_MOVE_FIRST if lane.moves_first else _MODES[lane.mode],
         reason="Drift" if lane.for_drift == lane.anchor else "",
         in_window=None if policy is None else open_occurrence(policy.windows, chosen) is not None,
         last_chance=lane.last_chance == lane.anchor,
@@ -140,7 +159,7 @@ def combine(old: Attempt, new: Attempt) -> Attempt:
         successor = successor if successor.node_claim else old.successor
     return Attempt(
         old.started_at,
-        old.mode or new.mode,
+        _MOVE_FIRST if new.mode == _MOVE_FIRST else old.mode or new.mode,
         old.number or new.number,
         old.reason or new.reason,
         new.in_window if old.in_window is None else old.in_window,
@@ -154,6 +173,8 @@ def combine(old: Attempt, new: Attempt) -> Attempt:
         ended.message,
         ended.outcome,
         _joined_pods(old.forced_pods, new.forced_pods),
+        old.returned_at or new.returned_at,
+        old.return_cause or new.return_cause,
     )
 
 
@@ -165,6 +186,9 @@ def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attem
     """Return the attempt with the decision's forced Pods, or with its end if the decision keeps the node."""
     if decision.forced_pods:
         return replace(attempt, forced_pods=_joined_pods(attempt.forced_pods, decision.forced_pods))
+    if decision.step is Step.NEXT_ROUND:
+        # Each round has its own start time and successor, and therefore its own record.
+        return replace(attempt, ended_at=now, message=_ROUND_ENDED, outcome=Outcome.CANCELLED)
     anchor = lane_key(decision.lane, names.ACTIVE_ROTATION)
     if decision.step not in _STEPS_THAT_KEEP_THE_NODE or anchor not in decision.annotations:
         return attempt
@@ -172,7 +196,7 @@ def after_decision(attempt: Attempt, decision: Decision, now: datetime) -> Attem
     why = ": ".join(filter(None, (decision.reason, decision.detail)))
     message = event.note if event else f"The attempt was cancelled before the drain ({why})."
     # The other steps end an attempt only through the hook response, which can still be lost.
-    outcome = Outcome.CANCELLED if decision.step is Step.ROLL_BACK else None
+    outcome = Outcome.CANCELLED if decision.step in {Step.ROLL_BACK, Step.END_MOVE} else None
     if event is not None and event.reason == Reason.ROTATION_FAILED:
         outcome = Outcome.FAILED
     return replace(attempt, ended_at=now, message=message[:MAX_MESSAGE], outcome=outcome)

@@ -77,6 +77,8 @@ class Times:
     """When the NodeClaim was deleted, whether by noderotation or by someone else."""
     last_seen_at: datetime | None = None
     """Set only if the end was not observed promptly. The end then lies between this time and ``ended_at``."""
+    returned_at: datetime | None = None
+    """When the move began to go back, because a new Pod was not Ready in time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,9 +95,9 @@ class RotationRecord:
     message: str = ""
     blocked_by: BlockedBy | None = None
     mode: str = ""
-    """Surge, Recreate or Fallback. Empty if no attempt was in progress."""
+    """Surge, MoveFirst, Recreate or Fallback. Empty if no attempt was in progress."""
     attempt: int | None = None
-    """One more than the number of the node's earlier failed attempts."""
+    """One more than the number of the node's earlier failed attempts, apart from moves that went back."""
     in_window: bool | None = None
     last_chance: bool = False
     canary: bool = False
@@ -127,6 +129,9 @@ class Attempt:
     outcome: Outcome | None = None
     """Failed or Cancelled, once the end of the attempt is certain."""
     forced_pods: tuple[str, ...] = ()
+    returned_at: datetime | None = None
+    return_cause: str = ""
+    """Why the move went back. This becomes the record's message, however the attempt ends afterwards."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from itertools import zip_longest
 from hooks.history import attempts
 from hooks.history.endings import Cause, cause_of
 from hooks.history.model import Attempt, Outcome, TrackedNode
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
@@ -71,7 +72,8 @@ def is_vague(node: TrackedNode) -> bool:
 def essence(node: TrackedNode) -> tuple[object, ...]:
     """Return the part of an entry whose change is worth a write. Other changes wait for the next write."""
     ends = tuple(
-        (each.started_at, each.ended_at, each.outcome, each.forced_pods) for each in node.attempts
+        (each.started_at, each.ended_at, each.outcome, each.forced_pods, each.returned_at)
+        for each in node.attempts
     )
     return node.cause, node.reason, node.deleting_since, node.gone_at, ends
 
@@ -97,8 +99,15 @@ def conclude_attempts(
         failed = _has_failed(attempt, following, count)
         is_latest = failed and count == attempt.number
         at = claim.failed_at if is_latest and isinstance(claim.failed_at, datetime) else now
+        known = attempt
+        if pool is not None:
+            # Another replica may have handled every sync of the return.
+            before = following.started_at if following else claim.started_at
+            known = attempts.with_return(
+                attempt, pool, claim.name, before if isinstance(before, datetime) else NEVER
+            )
         result.append(
-            attempts.concluded(attempt, failed=failed, at=at) if attempt in over else attempt
+            attempts.concluded(known, failed=failed, at=at) if attempt in over else attempt
         )
     return replace(node, attempts=tuple(result))
 

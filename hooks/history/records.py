@@ -34,10 +34,12 @@ def records_of(pool: str, policy: str, uid: str, node: TrackedNode) -> Iterator[
             running = attempt
             continue
         facts, times = _facts(uid, node, attempt.ended_at), Times(attempt.ended_at)
-        message = attempt.message
-        yield _with_attempt(
-            RotationRecord(pool, attempt.outcome, facts, times, policy, message=message), attempt
+        record = RotationRecord(
+            pool, attempt.outcome, facts, times, policy, message=attempt.message
         )
+        if attempt.returned_at is not None:
+            record = replace(record, outcome=Outcome.FAILED, message=attempt.return_cause)
+        yield _with_attempt(record, attempt)
     if node.gone_at is None or node.cause is None:
         return
     end = RotationRecord(
@@ -54,6 +56,8 @@ def records_of(pool: str, policy: str, uid: str, node: TrackedNode) -> Iterator[
         detail = f" ({node.reason})" if node.reason else ""
         message = f"{end.message} This{detail} ended an attempt to rotate the node."
         end = replace(end, message=message)
+    if running is not None and running.return_cause:
+        end = replace(end, message=f"{end.message} {running.return_cause}"[:MAX_MESSAGE])
     if running is not None and running.forced_pods:
         message = f"{end.message} {describe_forced_pods(running.forced_pods)}"
         end = replace(end, message=message[:MAX_MESSAGE])
@@ -90,6 +94,7 @@ def _with_attempt(record: RotationRecord, attempt: Attempt) -> RotationRecord:
             record.times,
             started_at=attempt.started_at,
             successor_ready_at=attempt.successor_ready_at,
+            returned_at=attempt.returned_at,
         ),
         reason=attempt.reason,
         mode=attempt.mode,

@@ -112,17 +112,30 @@ HEALTH_UNKNOWN: Final = _gauge(
     "health_unknown", "1 while a rotation waits because a workload's health cannot be determined."
 )
 CLOSED_NODES: Final = _gauge(
-    "closed_nodes", "Number of Nodes that are closed to new Pods, for their Jobs or by a halt."
+    "closed_nodes",
+    "Number of Nodes that are closed to new Pods for their Jobs, a move or a halt.",
 )
 OLDEST_NODE_AGE: Final = _gauge(
     "oldest_node_age_seconds",
     "Age of the NodePool's oldest NodeClaim, even if it is being deleted (0 if there is none).",
+)
+SOAKING_MOVES: Final = _gauge(
+    "soaking_moves", "Number of old nodes that are kept although all their Pods have moved."
+)
+MOVE_NOT_PERMITTED: Final = _gauge(
+    "move_not_permitted", "1 while MoveFirst lacks the permission to evict Pods or taint Nodes."
 )
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
     ("nodepool", "workloads", "new_image", "last_good_image", "first_deadline"),
     "1 while the NodePool is halted, with the details in the labels, and absent otherwise.",
+)
+RETURN_INFO: Final = Metric(
+    "noderotation_return_info",
+    "gauge",
+    ("nodepool", "node", "returned_at", "expires_at", "cause"),
+    "1 for each node whose move went back, until the node is deleted or the NodePool is resumed.",
 )
 REASON: Final = Metric(
     "noderotation_reason",
@@ -135,6 +148,12 @@ COMPLETED: Final = Metric(
     "counter",
     ("nodepool", "outcome"),
     "Number of rotation attempts that have ended, by outcome: success, failure or expired.",
+)
+RETURNS: Final = Metric(
+    "noderotation_returns_total",
+    "counter",
+    ("nodepool",),
+    "Number of moves that went back. Each also counts as a failed attempt.",
 )
 FALLBACKS: Final = Metric(
     "noderotation_forceful_fallback_total",
@@ -242,13 +261,17 @@ POOL_GAUGES: Final = (
     HEALTH_UNKNOWN,
     CLOSED_NODES,
     OLDEST_NODE_AGE,
+    SOAKING_MOVES,
+    MOVE_NOT_PERMITTED,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (
     *POOL_GAUGES,
     HALT_INFO,
+    RETURN_INFO,
     REASON,
     COMPLETED,
+    RETURNS,
     FALLBACKS,
     FAILED_VERIFICATIONS,
     LAST_CHANCE_DRAINS,

@@ -1,7 +1,7 @@
 """Converts the state of a NodePool into the numbers that its Prometheus gauges export.
 
 Durations become seconds, times become Unix timestamps, and booleans become 0 or 1. The details of a
-halt become label values.
+halt or of a return become label values.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Final
 
 from hooks.rotation.model.decision import PoolGauges
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.records import Failures
 from hooks.rotation.state.halt import name_image, name_workloads
@@ -51,6 +52,8 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.HEALTH_UNKNOWN: figures.health_unknown,
         definitions.CLOSED_NODES: figures.closed_nodes,
         definitions.OLDEST_NODE_AGE: figures.oldest_age.total_seconds(),
+        definitions.SOAKING_MOVES: figures.soaking_moves,
+        definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
     }
 
 
@@ -62,6 +65,17 @@ def halt_labels_of(halt: Failures) -> tuple[str, ...]:
         name_image(halt.move.new),
         name_image(halt.move.old),
         "none" if halt.deadline is None else format_timestamp(halt.deadline),
+    )
+    return tuple(value[:MAX_LABEL_LENGTH] for value in values)
+
+
+def return_labels_of(latest: Return) -> tuple[str, ...]:
+    """Return the values of the labels of ``noderotation_return_info`` that follow ``nodepool``."""
+    values = (
+        latest.node or "unknown",
+        format_timestamp(latest.at),
+        "never" if latest.expires is None else format_timestamp(latest.expires),
+        latest.cause or "The cause was not recorded.",
     )
     return tuple(value[:MAX_LABEL_LENGTH] for value in values)
 

@@ -31,7 +31,7 @@ from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUC
 from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from hooks.telemetry import definitions
 from hooks.telemetry.families import Labels, gauge_of, new_counter, new_histogram
-from hooks.telemetry.gauges import gauge_values_of, halt_labels_of
+from hooks.telemetry.gauges import gauge_values_of, halt_labels_of, return_labels_of
 
 POOL_METRICS_TTL: Final = 600.0
 """The number of seconds without a sync (ten resync periods) after which a NodePool's series are dropped."""
@@ -72,6 +72,7 @@ class _RotationMetrics:
 
     def __init__(self) -> None:
         self._completed = new_counter(definitions.COMPLETED)
+        self._returns = new_counter(definitions.RETURNS)
         self._fallbacks = new_counter(definitions.FALLBACKS)
         self._failed_verifications = new_counter(definitions.FAILED_VERIFICATIONS)
         self._last_chances = new_counter(definitions.LAST_CHANCE_DRAINS)
@@ -80,6 +81,7 @@ class _RotationMetrics:
         self._durations = new_histogram(definitions.DURATION, PHASE_BOUNDS)
         self._all = (
             self._completed,
+            self._returns,
             self._fallbacks,
             self._failed_verifications,
             self._last_chances,
@@ -92,6 +94,7 @@ class _RotationMetrics:
         """Export a NodePool's series from zero, because Prometheus would miss their first increase."""
         for outcome in _OUTCOMES:
             self._completed.labels(pool, outcome)
+        self._returns.labels(pool)
         self._fallbacks.labels(pool)
         self._failed_verifications.labels(pool)
         self._last_chances.labels(pool)
@@ -117,6 +120,8 @@ class _RotationMetrics:
             self._fallbacks.labels(pool).inc()
         elif event.outcome in _OUTCOMES:
             self._completed.labels(pool, event.outcome).inc()
+        if event.reason == Reason.MOVE_RETURNED:
+            self._returns.labels(pool).inc()
         if event.reason == names.VERIFICATION_HAS_FAILED:
             self._failed_verifications.labels(pool).inc()
         if event.reason in _PRE_PULL_OUTCOMES:
@@ -261,4 +266,10 @@ def _gauge_families(pools: dict[str, _PoolState]) -> Iterator[Family]:
         if pool.figures.halt is not None
     }
     yield gauge_of(definitions.HALT_INFO, halts)
+    returns: dict[Labels, float] = {
+        (name, *return_labels_of(latest)): 1.0
+        for name, pool in pools.items()
+        for latest in pool.figures.returns
+    }
+    yield gauge_of(definitions.RETURN_INFO, returns)
     yield gauge_of(definitions.REASON, {(name, reasons[name].value): 1.0 for name in reasons})

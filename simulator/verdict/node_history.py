@@ -56,7 +56,8 @@ def happenings(
                 causes.setdefault(uid, _cause(now))
             started = _note(before, "started-at")
             if started and started != _note(now, "started-at") and _note(now, "state") != "expired":
-                failed = _failures(now) > _failures(before)
+                went_back = '"returned":"' in _note(before, "move")
+                failed = went_back or _failures(now) > _failures(before)
                 found[uid, started] = _ended_attempt(time_of(change), now, failed=failed)
             if change.type == "DELETED" and now.get("status", {}).get("nodeName"):
                 found[uid, ""] = Happening(causes[uid], time_of(change), now)

@@ -46,12 +46,11 @@ def judged(folder: Path, story: Story, expected: dict[int, list[Fired]]) -> None
     """Assert that exactly the expected alerts fire at each of the given minutes."""
     tests = []
     for minute, alerts in expected.items():
-        fired = {one.alert: one for one in alerts}
         tests += [
             {
                 "eval_time": f"{minute}m",
                 "alertname": name,
-                "exp_alerts": [alert(fired[name])] if name in fired else [],
+                "exp_alerts": [alert(one) for one in alerts if one.alert == name],
             }
             for name in ALERTS
         ]

@@ -206,7 +206,9 @@ def _scraped(pod: str, metrics: Metrics) -> Series:
 
 
 def _series(name: str, labels: Mapping[str, str]) -> str:
-    return name + "{" + ",".join(f'{key}="{value}"' for key, value in labels.items()) + "}"
+    return (
+        name + "{" + ",".join(f"{key}={json.dumps(value)}" for key, value in labels.items()) + "}"
+    )
 
 
 def _number(value: float) -> str:

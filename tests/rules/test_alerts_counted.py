@@ -18,8 +18,8 @@ FAILED = Fired(
     "NodeRotationFailed",
     "An attempt to rotate a node of NodePool api failed.",
     "In the last hour, 1 rotation attempt(s) in NodePool api failed, because no replacement node was"
-    " ready within surge.readyTimeout or because a user aborted the attempt. The old node keeps running"
-    " its Pods, and noderotation will try again later. To find the NodeClaim, run `kubectl get"
+    " ready within surge.readyTimeout, a move could not finish, or a user aborted the attempt. The old"
+    " node keeps running, and noderotation will try again later. To find the NodeClaim, run `kubectl get"
     " events -n default --field-selector reason=RotationFailed`. The cause is usually in the earlier"
     " Events of that NodeClaim.",
     {"nodepool": POOL, "outcome": "failure"},

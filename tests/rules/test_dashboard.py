@@ -14,15 +14,14 @@ from hooks.telemetry import definitions
 from tests.monitoring_files import queries_of_the_dashboard
 from tests.rules.alerting import IN_WINDOW, begun, ended, shown
 from tests.rules.promtool import judge
-from tests.telemetry.halts import HALT
+from tests.telemetry.halts import HALT, RETURN
 
 
 def test_every_query_of_the_dashboard_finds_what_is_exported(tmp_path: Path) -> None:
     story, first, second = begun()
     webhook = story.webhook("eviction-1")
-    shown(
-        story, replace(IN_WINDOW, in_progress=True, halt=HALT, pre_pull=True), Reason.SURGE_PENDING
-    )
+    figures = replace(IN_WINDOW, in_progress=True, halt=HALT, returns=(RETURN,), pre_pull=True)
+    shown(story, figures, Reason.SURGE_PENDING)
     first.metrics.count_api_call("get", "nodes", "ok")
     second.metrics.count_api_call("get", "nodes", "notFound")
     webhook.evictions.count_response(Answer.DENY, DrainReason.ROLLOUT_REQUESTED)

@@ -1,9 +1,10 @@
-"""The record of a halt that the tests of the metrics, the alerts and the policy's status share."""
+"""A halt and a return, which the tests of the metrics, the alerts and the policy's status share."""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
 
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.records import Failures, Move, Revision, Workload
 
 HALT = Failures(
@@ -20,4 +21,11 @@ HALT = Failures(
         new=Revision("ami-bad"),
     ),
     deadline=datetime(2026, 12, 2, 3, tzinfo=UTC),
+)
+RETURN = Return(
+    claim="api-x7k2p",
+    node="ip-10-0-2-34",
+    at=datetime(2026, 11, 29, 19, 30, tzinfo=UTC),
+    cause="The new Pod of Deployment shop/web was not Ready on Node ip-10-0-2-15 after 10m.",
+    expires=datetime(2026, 12, 2, 3, tzinfo=UTC),
 )

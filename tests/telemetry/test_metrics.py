@@ -29,7 +29,7 @@ from hooks.telemetry import definitions
 from hooks.telemetry.drain_metrics import RolloutMetrics
 from hooks.telemetry.gauges import MAX_LABEL_LENGTH, gauge_values_of
 from hooks.telemetry.metrics import Metrics
-from tests.telemetry.halts import HALT
+from tests.telemetry.halts import HALT, RETURN
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 WHOLE = PoolGauges(
@@ -57,6 +57,9 @@ WHOLE = PoolGauges(
     closed_nodes=3,
     oldest_age=timedelta(hours=2),
     halt=HALT,
+    returns=(RETURN,),
+    soaking_moves=1,
+    move_not_permitted=True,
     drift_loop=True,
     pre_pull=True,
     ahead=6,
@@ -168,6 +171,8 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_health_unknown": 1,
         "noderotation_closed_nodes": 3,
         "noderotation_oldest_node_age_seconds": 7200,
+        "noderotation_soaking_moves": 1,
+        "noderotation_move_not_permitted": 1,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 
@@ -242,6 +247,34 @@ def test_the_labels_of_a_halt_are_bounded_and_survive_any_text() -> None:
     workloads, new_image, *_ = halt_labels(Move("old", NOW, many, new=odd))
     assert workloads.endswith("Deployment shop/web-13 and 236 more")
     assert new_image == odd.image[:MAX_LABEL_LENGTH]
+
+
+def test_the_details_of_a_return_are_exported_only_while_the_nodepool_records_it() -> None:
+    metrics = busy()
+    assert samples(metrics, "noderotation_return_info") == {
+        ("api", "ip-10-0-2-34", "2026-11-29T19:30:00Z", "2026-12-02T03:00:00Z", RETURN.cause): 1
+    }
+    metrics.set_pool_gauges("api", replace(WHOLE, returns=()), Reason.NO_CANDIDATE)
+    assert samples(metrics, "noderotation_return_info") == {}
+
+
+def test_the_labels_of_a_return_are_bounded_never_empty_and_survive_any_text() -> None:
+    metrics = Metrics(Clock())
+    odd = replace(RETURN, cause='a"b\\c\n' * 1000)
+    bare = replace(RETURN, node="", cause="", expires=None)
+    metrics.set_pool_gauges("api", PoolGauges(returns=(odd, bare)), Reason.RETURNING)
+    first, second = samples(metrics, "noderotation_return_info")
+    assert first[-1] == odd.cause[:MAX_LABEL_LENGTH]
+    assert second[1:] == ("unknown", "2026-11-29T19:30:00Z", "never", "The cause was not recorded.")
+
+
+def test_a_return_is_counted_once_and_also_as_a_failed_attempt() -> None:
+    metrics = Metrics(Clock())
+    returned = told(replace(event("a", FAILURE), reason=Reason.MOVE_RETURNED), event("b", FAILURE))
+    metrics.count("api", returned, {"a", "b"})
+    metrics.count("api", returned, frozenset())
+    assert samples(metrics, "noderotation_returns_total") == {("api",): 1}
+    assert samples(metrics, "noderotation_completed_total")["api", "failure"] == 2
 
 
 def warning(name: str, reason: str, uid: str = "uid") -> EmitEvent:

@@ -128,8 +128,8 @@ class PoolGauges:
     verifying: int = 0
     """The number of finished rotations whose workloads have not been verified yet."""
     verifications_overdue: int = 0
-    waiting_drains: int = 0
     """The number of those rotations that have outlasted ``recoveryTimeout`` and ``canarySoak``."""
+    waiting_drains: int = 0
     canary: bool = False
     """Whether a rotation onto an unproven revision is in progress or is being verified."""
     health_unknown: bool = False
@@ -137,7 +137,10 @@ class PoolGauges:
     halt: Failures | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     returns: tuple[Return, ...] = ()
-    """The moves that went back, and whose old nodes have not been rotated since."""
+    """The latest return of each node whose move went back, and that has not been rotated since."""
+    soaking_moves: int = 0
+    """The number of old nodes that are only kept as the way back, because all their Pods have moved."""
+    move_not_permitted: bool = False
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""

@@ -98,6 +98,11 @@ class Returns:
 
     moves: tuple[Return, ...] = ()
 
+    @property
+    def latest_of_each_node(self) -> tuple[Return, ...]:
+        """The last return of each NodeClaim."""
+        return tuple({each.claim: each for each in self.moves}.values())
+
     def of_claim(self, claim: str) -> list[Return]:
         """Return the returns to the node of the named NodeClaim."""
         return [each for each in self.moves if each.claim == claim]

@@ -13,6 +13,7 @@ from operator import attrgetter
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.durations import ZERO, elapsed
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import has_drift_loop
@@ -47,11 +48,14 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     """Return the values of the NodePool's Prometheus gauges, such as the number of rotations in progress."""
     pool = view.pool
     claims = view.obs.claims
-    deadlines = (deadline(claim) for claim in claims if not claim.deleting)
+    # The expiry of a node whose Pods have all moved harms no workload.
+    soaking = {claim.name for claim in claims if _is_soaking(claim)}
+    deadlines = (deadline(c) for c in claims if not c.deleting and c.name not in soaking)
     nearest = min((end for end in deadlines if end is not None), default=None)
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
         waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
+        soaking_moves=len(soaking),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if view.frozen else None,
@@ -94,11 +98,22 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         ),
         canary=canary_of(pool) is not None,
         halt=halt_of(pool, policy),
-        returns=pool.returns.moves,
+        returns=pool.returns.latest_of_each_node,
+        move_not_permitted=policy.move_first and bool(pool.move_problem),
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
         ahead=ahead,
     )
+
+
+def _is_soaking(claim: Claim) -> bool:
+    """Return whether all Pods have left the node and been replaced, so that it is only the way back."""
+    move = claim.move
+    if claim.deleting or not isinstance(move, MoveState):
+        return False
+    if move.has_next_round:
+        return False
+    return move.recovered is not None and move.returned is None and not move.ended
 
 
 def combine_lane_gauges(decisions: Sequence[Decision]) -> tuple[PoolGauges, Reason]:

@@ -1,5 +1,5 @@
-# Each alert has a section of the same name in docs/runbook.md. Only a halt, a coming expiry and an unattended
-# rotation are critical.
+# Each alert has a section of the same name in docs/runbook.md. Only a halt, a move that went back, a coming expiry
+# and an unattended rotation are critical.
 #
 # Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
 # maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
@@ -28,6 +28,14 @@ spec:
               or
               (noderotation_completed_total > 0 unless last_over_time(noderotation_completed_total[15m] offset 1h))
             )
+        # The number of those attempts that were moves which went back.
+        - record: nodepool:noderotation_returns:increase1h
+          expr: |
+            sum by (nodepool) (
+              increase(noderotation_returns_total[1h]) > 0
+              or
+              (noderotation_returns_total > 0 unless last_over_time(noderotation_returns_total[15m] offset 1h))
+            )
         # The next two rules each record the last time that a condition was true. While the condition is false, the
         # rule repeats its own previous value. A range query would not work, because two maintenance windows can be
         # weeks apart. After a gap of an hour in the recorded series, the rule starts again from the current time.
@@ -43,8 +51,9 @@ spec:
             max by (nodepool) (noderotation_candidates) * 0 + time()
         # The last time that a NodePool made progress or was not expected to. No progress is expected while the window
         # is closed, no node is due, a cooldown runs, a user has paused rotations, or a Pod is awaited. The same
-        # applies to a canary, and to a verification that is not overdue. A halt and unknown health are excluded
-        # because they have their own alerts.
+        # applies to a canary, and to a verification that is not overdue. A move counts as progress, because each of
+        # its waits has a time limit. A halt, unknown health and the waits after a move has gone back are excluded because
+        # they have their own alerts.
         - record: nodepool:noderotation_getting_on:timestamp
           expr: |
             (
@@ -59,6 +68,16 @@ spec:
               max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|JobProtected|JobRunning|PodProtected"}) == 1
               or
               (max by (nodepool) (noderotation_verifying) > 0 unless max by (nodepool) (noderotation_verifications_overdue) > 0)
+              or
+              max by (nodepool) (noderotation_reason{reason="MovingPods"}) == 1
+              or
+              max by (nodepool) (noderotation_soaking_moves) > 0
+              or
+              max by (nodepool) (noderotation_reason{reason="Returning"}) == 1
+              or
+              max by (nodepool) (noderotation_reason{reason="RepeatedReturns"}) == 1
+              or
+              max by (nodepool) (noderotation_reason{reason="WaitingAfterReturn"}) == 1
               or
               max by (nodepool) (noderotation_halted) == 1
               or
@@ -98,6 +117,35 @@ spec:
               the new image. Check why the workloads are not Ready. If the image is the cause, pin
               the last good image in the node class to let noderotation replace the failed node.
             runbook_url: docs/runbook.md#noderotationhalted
+
+        - alert: NodeRotationMoveReturned
+          # The time of the return is a label, so that a further return of the same node notifies again. The cause quotes
+          # the workload's own messages, so it appears only in the description.
+          expr: max by (nodepool, node, returned_at) (noderotation_return_info) == 1
+          labels:
+            severity: critical
+          annotations:
+            summary: A Pod failed on a new node, so NodePool {{ $labels.nodepool }} keeps its old node.
+            description: >-
+              At {{ $labels.returned_at }}, noderotation began to send Pods back to Node {{ $labels.node }} of NodePool
+              {{ $labels.nodepool }}.{{ with query (printf "max by (expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q,returned_at=%q})" $labels.nodepool $labels.node $labels.returned_at) }}{{ with first . }}
+              Node expiry: {{ .Labels.expires_at }}. {{ .Labels.cause }}{{ end }}{{ end }} The workloads may look healthy
+              now, but they will fail again when Karpenter expires the node. Fix the cause before then, and run
+              `noderotation resume {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationmovereturned
+
+        - alert: NodeRotationMoveNotPermitted
+          expr: max by (nodepool) (noderotation_move_not_permitted) == 1
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: noderotation may not move the Pods of NodePool {{ $labels.nodepool }}.
+            description: >-
+              NodePool {{ $labels.nodepool }} has the strategy MoveFirst, but noderotation may not evict Pods or taint
+              Nodes. Each node waits for its last maintenance window, and is then drained without a way back. To see what
+              to apply, run `noderotation doctor {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationmovenotpermitted
 
         - alert: NodeRotationDriftLoop
           expr: max by (nodepool) (noderotation_drift_loop) == 1
@@ -165,15 +213,22 @@ spec:
             runbook_url: docs/runbook.md#noderotationhealthunknown
 
         - alert: NodeRotationFailed
-          expr: nodepool_outcome:noderotation_completed:increase1h{outcome="failure"} > 0
+          # A move that went back has its own alert. increase() extrapolates, so the difference is not a whole number.
+          expr: |
+            (
+              nodepool_outcome:noderotation_completed:increase1h{outcome="failure"}
+                - on (nodepool) group_left () nodepool:noderotation_returns:increase1h
+              or
+              nodepool_outcome:noderotation_completed:increase1h{outcome="failure"}
+            ) > 0.5
           labels:
             severity: warning
           annotations:
             summary: An attempt to rotate a node of NodePool {{ $labels.nodepool }} failed.
             description: >-
               In the last hour, {{ printf "%.0f" $value }} rotation attempt(s) in NodePool {{ $labels.nodepool }} failed,
-              because no replacement node was ready within surge.readyTimeout or because a user aborted the attempt. The
-              old node keeps running its Pods, and noderotation will try again later. To find the NodeClaim, run
+              because no replacement node was ready within surge.readyTimeout, a move could not finish, or a user aborted
+              the attempt. The old node keeps running, and noderotation will try again later. To find the NodeClaim, run
               `kubectl get events -n default --field-selector reason=RotationFailed`. The cause is usually in the earlier
               Events of that NodeClaim.
             runbook_url: docs/runbook.md#noderotationfailed
@@ -265,14 +320,17 @@ spec:
         - alert: NodeRotationDeadlineNear
           # This alert fires whatever the cause, so it also covers nodes that a user has excluded from rotation. The
           # filters drop NodePools whose nodes never expire (the slack is 0) and NodePools without a valid
-          # RotationPolicy (the bound is 0). A drain that only waits can last for days, so it does not count.
+          # RotationPolicy (the bound is 0). A drain that only waits can last for days, so it does not count, and
+          # neither does a move that only waits for safety.canarySoak. The alternatives serve older replicas.
           expr: |
             (
               min by (nodepool) (noderotation_deadline_slack_seconds != 0)
                 < max by (nodepool) (noderotation_t_rot_bound_seconds > 0)
             )
             unless on (nodepool) max by (nodepool) (
-              (noderotation_in_progress - noderotation_waiting_drains) or noderotation_in_progress
+              (noderotation_in_progress - noderotation_waiting_drains - noderotation_soaking_moves)
+              or (noderotation_in_progress - noderotation_waiting_drains)
+              or noderotation_in_progress
             ) > 0
           for: 15m
           labels:

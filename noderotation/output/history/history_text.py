@@ -152,9 +152,10 @@ def _problem(record: RotationRecord, history: History) -> Entry:
             if is_over
             else "not replaced"
         )
-    return Entry(
-        _PROBLEMS[record.outcome], summary, detail, [*_cells(record, history)[:5], afterwards]
-    )
+    noun = _PROBLEMS[record.outcome]
+    if record.outcome is Outcome.FAILED and record.times.returned_at is not None:
+        noun = "returned move"
+    return Entry(noun, summary, detail, [*_cells(record, history)[:5], afterwards])
 
 
 def _cells(record: RotationRecord, history: History) -> Sequence[str]:

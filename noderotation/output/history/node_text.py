@@ -117,6 +117,7 @@ def _phases(record: RotationRecord, period: Period) -> Iterator[str]:
     phases: tuple[tuple[str, datetime | None], ...] = (
         ("started", times.started_at),
         ("successor ready", times.successor_ready_at),
+        ("went back", times.returned_at),
         ("drain started", times.drain_started_at),
         ("last seen", times.last_seen_at),
         ("ended by" if times.last_seen_at else "ended", times.ended_at),

@@ -15,6 +15,7 @@ from hooks.cluster.reader import ApiReader
 from hooks.protocol.nodepool_request import parse_sync
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.records import DriftProbe, Move, Workload
@@ -26,7 +27,7 @@ from tests.support.calls import settings_from
 from tests.support.live import Live
 from tests.support.scene import deleted, idle, mark, named, pending, pool, where
 from tests.support.world import World, nodeclaim, nodepool, policy
-from tests.telemetry.halts import HALT
+from tests.telemetry.halts import HALT, RETURN
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 """In the window of every day from 18:00 to 22:00."""
@@ -157,6 +158,47 @@ def test_a_halt_is_shown_from_the_failure_threshold_on(threshold: int, *, halted
     world = where(idle(), pool(verification_failed=to_annotation(HALT)))
     world.policies[0]["spec"]["safety"] = {"failureThreshold": threshold}
     assert decided(world).figures.halt == (HALT if halted else None)
+
+
+def test_only_the_latest_return_of_a_node_is_shown() -> None:
+    earlier = replace(RETURN, at=RETURN.at - timedelta(days=1))
+    world = where(idle(), pool(returns=to_annotation(Returns((earlier, RETURN)))))
+    assert decided(world).figures.returns == (RETURN,)
+
+
+@pytest.mark.parametrize(
+    ("strategy", "check", "expected"),
+    [("MoveFirst", "Apply it", True), ("MoveFirst", "passed", False), ("Surge", "Apply it", False)],
+)
+def test_a_failed_check_of_the_permissions_is_shown(
+    strategy: str, check: str, *, expected: bool
+) -> None:
+    world = where(idle(), pool(move_check=check))
+    world.policies[0]["spec"]["strategy"] = strategy
+    assert decided(world).figures.move_not_permitted is expected
+
+
+MOVED = MoveState(NOW, "node-new", recovered=NOW)
+
+
+@pytest.mark.parametrize(
+    ("move", "is_soaking"),
+    [
+        (MOVED, True),
+        (replace(MOVED, recovered=None), False),
+        (replace(MOVED, returned=NOW), False),
+        (replace(MOVED, has_next_round=True), False),
+        (replace(MOVED, ended=Reason.FROZEN), False),
+    ],
+)
+def test_the_expiry_of_a_node_does_not_count_while_it_is_only_the_way_back(
+    move: MoveState, *, is_soaking: bool
+) -> None:
+    world = pending()
+    world.policies[0]["spec"]["strategy"] = "MoveFirst"
+    mark(named(world.claims, "old"), state="moving", move=to_annotation(move))
+    shown = decided(world).figures
+    assert (shown.soaking_moves, shown.slack > IDLE.slack) == (is_soaking, is_soaking)
 
 
 @pytest.mark.parametrize(("looping", "expected"), [("young", True), ("", False)])

@@ -1,0 +1,142 @@
+"""What the history records about the MoveFirst strategy, with two replicas that get random requests."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from hooks import names
+from hooks.history.ledger import Ledger
+from hooks.history.model import Outcome
+from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.moves import Return, Returns
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.reasons import Reason
+from noderotation.commands.main import group
+from tests.history.stage import HistoryStage
+from tests.history.test_ledger import CLAIM, POOL, at, seen
+from tests.history.test_writing import outcomes
+from tests.scenarios.apps import begin_apps
+from tests.scenarios.driver import RotationDriver
+from tests.scenarios.faults import PROBED_POD, set_image
+from tests.scenarios.manifests import Shape
+from tests.scenarios.policies import SAFETY
+from tests.scenarios.stage import Object
+from tests.support.lanes import with_lane
+
+
+@contextmanager
+def moving(ready_after: str) -> Iterator[tuple[HistoryStage, RotationDriver, str]]:
+    """Begin to move a Pod that takes this long to become Ready on a new node."""
+    with HistoryStage("api") as stage, stage.probing():
+        driver = begin_apps(stage, (1,), Shape(grace="2m", pod_annotations=PROBED_POD))
+        set_image(driver.world, ready_after)
+        driver.govern(strategy="MoveFirst", safety=SAFETY | {"recoveryTimeout": "60s"})
+        (claim,) = driver.originals
+        driver.ask()
+        driver.reported("MoveStarted", claim)
+        yield stage, driver, claim
+
+
+def records_of(stage: HistoryStage, claim: str) -> list[Object]:
+    outcomes(stage)
+    return [each for each in stage.records() if each["node"]["nodeClaim"] == claim]
+
+
+def test_a_rotation_that_moves_the_pods_has_that_mode() -> None:
+    with moving("5s") as (stage, driver, claim):
+        driver.gone(claim)
+        stage.pause(30)
+        (record,) = records_of(stage, claim)
+    assert (record["outcome"], record["mode"]) == ("Rotated", "MoveFirst")
+    assert "returnedAt" not in record["times"]
+
+
+@pytest.mark.parametrize(
+    ("command", "outcome", "cause"),
+    [("abort", "Failed", "abort"), ("pause", "Cancelled", "freeze")],
+)
+def test_a_move_that_is_stopped_is_recorded_with_its_cause(
+    command: str, outcome: str, cause: str
+) -> None:
+    with moving("50s") as (stage, driver, claim):
+        if command == "abort":
+            driver.world.annotate_pool(abort=claim)
+        else:
+            driver.freeze()
+        stage.pause(120)
+        record = records_of(stage, claim)[0]
+    assert (record["outcome"], record["mode"]) == (outcome, "MoveFirst")
+    assert "stopped moving the Pods" in record["message"]
+    assert cause in record["message"]
+
+
+def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Path) -> None:
+    with moving("never") as (stage, driver, claim):
+        driver.reported("MoveReturned", claim)
+        stage.restart(gracefully=False)
+        stage.pause(300)
+        (record,) = records_of(stage, claim)
+        kinds = (names.RECORD_KIND, names.INVENTORY_KIND, "RotationPolicy", "NodePool", "NodeClaim")
+        items = [each for kind in kinds for each in stage.api.find(kind)]
+    times = record["times"]
+    assert (record["outcome"], record["mode"]) == ("Failed", "MoveFirst")
+    assert times["successorReadyAt"] < times["returnedAt"] <= times["endedAt"]
+    assert record["message"].startswith("The new Pod of Deployment ")
+
+    dump = tmp_path / "history.json"
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    def printed(*words: str) -> str:
+        arguments = [*words, str(dump), f"--at={stage.now().isoformat()}"]
+        return " ".join(CliRunner().invoke(group, arguments, catch_exceptions=False).stdout.split())
+
+    assert "1 returned move: The new Pod of Deployment" in printed("history")
+    assert ", went back " in printed("history", "--node", claim)
+    assert "Failed attempt: The new Pod of Deployment" in printed("report", "--max-age=2m")
+
+
+ROTATING = with_lane(POOL, anchor=CLAIM.name, anchor_uid=CLAIM.uid)
+PENDING = replace(CLAIM, state=ClaimState.PENDING, started_at=at(1))
+RETURNS = Returns((Return(CLAIM.name, "a", at(500), cause="The Pod crashed."),))
+
+
+def test_a_replica_that_missed_the_whole_move_finds_the_return_on_the_nodepool() -> None:
+    ledger = Ledger("api", at(0))
+    ledger.observe(seen(2, PENDING, pool=ROTATING), ())
+    retried = replace(PENDING, started_at=at(900))
+    ledger.observe(seen(901, retried, pool=ROTATING), ())
+    ledger.confirm(CLAIM.uid, CLAIM, replace(POOL, returns=RETURNS), at(1000))
+    first, second = (record for _, record in ledger.records())
+    assert (first.outcome, first.mode, first.message) == (
+        Outcome.FAILED,
+        "MoveFirst",
+        "The Pod crashed.",
+    )
+    assert (second.outcome, second.times.returned_at) == (Outcome.CANCELLED, None)
+
+
+def test_a_node_that_is_deleted_during_a_return_keeps_the_cause() -> None:
+    ledger = Ledger("api", at(0))
+    deleted = replace(PENDING, deleting_since=at(510))
+    ledger.observe(seen(510, deleted, pool=replace(ROTATING, returns=RETURNS)), ())
+    ledger.confirm(CLAIM.uid, None, None, at(520))
+    ledger.conclude(CLAIM.uid, ())
+    ((_, record),) = ledger.records()
+    assert (record.outcome, record.times.returned_at) == (Outcome.DELETED, at(500))
+    assert record.message.endswith("an attempt to rotate the node. The Pod crashed.")
+
+
+def test_a_round_that_is_followed_by_another_says_so() -> None:
+    ledger = Ledger("api", at(0))
+    decision = Decision(Step.NEXT_ROUND, Reason.SURGE_PENDING, claim=CLAIM.name)
+    ledger.observe(seen(300, PENDING, pool=ROTATING), (decision,))
+    ((_, record),) = ledger.records()
+    assert (record.outcome, record.times.ended_at) == (Outcome.CANCELLED, at(300))
+    assert record.message.endswith("The rotation continued with another round.")
