@@ -15,7 +15,7 @@ from typing import Final
 
 from hooks import names
 from hooks.cluster.dry_run import DryRunResult
-from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused
+from hooks.cluster.errors import DENIAL_STATUSES, ClusterError, Conflict, NotFound, Refused
 from hooks.cluster.parsing import parse_api_object, parse_named
 from hooks.cluster.patches import build_node_patch, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, NODES, PODS
@@ -33,7 +33,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
-from hooks.rotation.state.closed_nodes import close_change
+from hooks.rotation.state.closed_nodes import close_change, close_faulty_change
 from hooks.rotation.state.node_marks import protect_change
 from hooks.rotation.successor.images import WantedImage, images_to_pull
 from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
@@ -69,6 +69,8 @@ def check_dry_runs(installation: Installation, wanted: Sequence[str]) -> Iterato
         yield from run("node-patch", trial.patch_node, name)
         yield from run("placeholder", trial.create_placeholder, name)
         yield from run("pre-pull", trial.create_pre_pull_pod, name)
+        yield from run("move-eviction", trial.evict_pod, name)
+        yield from run("move-taint", trial.taint_node, name)
         yield from run("nodeclaim-delete", trial.delete_nodeclaim, name)
 
 
@@ -290,6 +292,55 @@ class _Trial:
             "Pod Security allows image volumes from Kubernetes 1.33."
         )
         return _judge_creation(result, what, fix)
+
+    def evict_pod(self) -> Outcome | None:
+        """Try an eviction, if the NodePool's strategy moves Pods."""
+        if not self._policy.move_first:
+            return None
+        user, namespace = self._hook_user, self.installation.namespace
+        # The API server checks the permission before it finds that no such Pod exists. For a real Pod, the
+        # answer would also depend on its PodDisruptionBudget.
+        eviction = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": names.PROBE_POD, "namespace": namespace},
+        }
+        path = f"{PODS.object_path(names.PROBE_POD, namespace)}/eviction"
+        error = self.installation.client.create(path, eviction, as_user=user).error
+        if error is None or isinstance(error, NotFound):
+            return passed(f"The cluster allows {user} to evict Pods.")
+        if isinstance(error, Refused) and error.is_by_rbac:
+            return failed(
+                f"{user} may not evict Pods, which the strategy MoveFirst needs. Nodes are rotated "
+                "only in their last window, without a way back.",
+                "Run 'kubectl apply -k manifests/overlays/move-first', or set moveFirst.enabled=true "
+                f"in the Helm release, to install the ClusterRole {names.EVICTION_ROLE}.",
+                error.message,
+            )
+        if isinstance(error, Refused) and error.status in DENIAL_STATUSES:
+            return warning(
+                "Admission control refuses the eviction of a Pod that does not exist. If it also "
+                "refuses real evictions, moves stop and keep the old node.",
+                f"Check that the policy or webhook that the refusal names allows evictions by {user}.",
+                error.message,
+            )
+        raise error
+
+    def taint_node(self) -> Outcome | None:
+        """Try the taint that keeps a failed Pod off a new node, if the NodePool's strategy moves Pods."""
+        if not self._policy.move_first:
+            return None
+        user, sample = self._hook_user, self._sample
+        change = close_faulty_change(sample.node, datetime.now(UTC), sample.claim.name)
+        if change is None:
+            raise CannotCheck(f"The Node {sample.node.name} has the taint {names.CLOSED} already.")
+        patch = build_node_patch(sample.node_json, change)
+        return _judge(
+            self._patch(NODES.object_path(sample.node.name), patch),
+            f"the taint {names.CLOSED} on the Node {sample.node.name}",
+            f"Allow {user} to taint and label Nodes, in RBAC and in the policy that the refusal "
+            "names. The strategy MoveFirst needs the taint to send a failed Pod back to the old node.",
+        )
 
     def delete_nodeclaim(self) -> Outcome:
         """Try the delete that makes Karpenter drain a node."""

@@ -11,6 +11,9 @@ from typing import Final
 
 from hooks import names
 from hooks.cluster.responses import Json
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import ReadError
 from noderotation.doctor import required_permissions as required
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.required_permissions import Permission
@@ -24,7 +27,19 @@ def _hook_server(installation: Installation) -> Outcome:
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
+    if _has_move_first(installation):
+        needed += required.HOOK_SERVER_FOR_MOVES
+        files += " and manifests/overlays/move-first"
     return _review(installation, installation.require_hook_server().user, needed, files)
+
+
+def _has_move_first(installation: Installation) -> bool:
+    try:
+        policies = [parse_policy(one) for one in installation.policies]
+    except ReadError:
+        # Other checks report that, and the remaining permissions can still be reviewed.
+        return False
+    return any(isinstance(policy, Policy) and policy.move_first for policy in policies)
 
 
 def _eviction_server(installation: Installation) -> Outcome | None:

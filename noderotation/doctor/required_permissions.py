@@ -56,7 +56,7 @@ HOOK_SERVER: Final = (
     *_rule("get list", _KARPENTER, "nodepools"),
     *_rule("get list patch delete", _KARPENTER, "nodeclaims"),
     *_rule("get list patch", "", "nodes"),
-    *_rule("get list", "", "pods"),
+    *_rule("list", "", "pods"),
     *_rule("get delete", "", "pods", names.NAMESPACE),
     *_rule("list", "events.k8s.io", "events", names.NAMESPACE),
     *_rule("list", "policy", "poddisruptionbudgets"),
@@ -77,6 +77,8 @@ HOOK_SERVER_FOR_DRAIN: Final = (
     *_rule("get patch", "apps", "deployments"),
     *_rule("create", "events.k8s.io", "events"),
 )
+HOOK_SERVER_FOR_MOVES: Final = (*_rule("get", "", "pods"), *_rule("create", "", "pods/eviction"))
+"""Needed only if a RotationPolicy has the strategy MoveFirst."""
 EVICTION_SERVER: Final = (
     *_rule("get", "", "pods nodes persistentvolumeclaims"),
     *_rule("list patch", "", "pods"),

@@ -20,6 +20,7 @@ from click.testing import CliRunner
 from hooks import names
 from hooks.cluster.dry_run import DryRunClient
 from noderotation.commands.main import group
+from simulator.verdict.queries import annotation
 from tests.e2e.api import Object
 from tests.e2e.audit import WRITES
 from tests.e2e.control_plane import ControlPlane
@@ -27,7 +28,7 @@ from tests.e2e.drain.server import GracefulDrain
 from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation
 from tests.e2e.stage import HookServer
 from tests.e2e.world import World
-from tests.manifest_files import deployment
+from tests.manifest_files import MOVE_FIRST, deployment
 from tests.scenarios.policies import policy
 from tests.support.waiting import wait_until
 
@@ -274,6 +275,41 @@ def test_the_taint_is_tried_unless_the_wait_for_jobs_is_off(
     assert "no-taint says no" in result["refusal"]
     assert "spec.jobs.enabled" in result["fix"]
     doctor.until("passed", "node-patch")
+
+
+def test_move_first_needs_the_permission_to_evict_and_the_taint(
+    plane: ControlPlane, installation: Installation, world: World, doctor: Doctor
+) -> None:
+    checks = ("move-eviction", "move-taint", "hook-server-permissions")
+    closes = f"has(object.spec.taints) && object.spec.taints.exists(t, t.key == '{names.CLOSED}')"
+    denials = (
+        *denial("no-taint", "nodes", "UPDATE", closes),
+        *denial("no-eviction", "pods/eviction", "CREATE", "true"),
+    )
+    assert "move-eviction" not in doctor.run()[1]
+    installation.allow_evictions()
+    with present(plane, policy(POOL, suspend=True, strategy="MoveFirst")):
+        doctor.until("passed", *checks)
+        # The hook server stops trying once it has passed, so the audit log gets no refusal of its own.
+        wait_until(
+            "the hook server's own check",
+            lambda: annotation(world.pool(), names.MOVE_CHECK) == names.MOVE_CHECK_PASSED,
+            120,
+        )
+        with present(plane, *denials):
+            taint = doctor.until("failed", "move-taint")["move-taint"]
+            denied = doctor.until("warning", "move-eviction")["move-eviction"]
+        plane.api.kubectl("delete", "clusterrolebinding", names.EVICTION_ROLE)
+        try:
+            missing = doctor.until("failed", "move-eviction", "hook-server-permissions")
+        finally:
+            plane.api.apply_objects(*MOVE_FIRST)
+        doctor.until("passed", *checks)
+    assert "no-taint says no" in taint["refusal"]
+    assert "no-eviction says no" in denied["refusal"]
+    assert 'cannot create resource "pods/eviction"' in missing["move-eviction"]["refusal"]
+    assert "kubectl apply -k manifests/overlays/move-first" in missing["move-eviction"]["fix"]
+    assert missing["hook-server-permissions"]["message"].endswith(": create pods/eviction.")
 
 
 def test_a_cordoned_node_proves_nothing_and_recreate_needs_no_node_patch(
