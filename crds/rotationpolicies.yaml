@@ -764,7 +764,8 @@ spec:
                         description: >-
                           The phase of the NodePool's rotation. Idle means that no rotation is in progress.
                           Surging means that noderotation is waiting for the replacement node. Draining means
-                          that the old node is being drained.
+                          that the old node is being drained. With the strategy MoveFirst, Moving lasts from
+                          the first eviction until the old node is gone or is kept.
                         type: string
                         maxLength: 64
                       nodeClaim:
@@ -790,7 +791,8 @@ spec:
                             phase:
                               description: >-
                                 The phase of this rotation. The phase is Surging while noderotation waits
-                                for the replacement node, and Draining while the old node is drained.
+                                for the replacement node, and then Draining, or Moving if noderotation
+                                moves the Pods itself.
                               type: string
                               maxLength: 64
                       ageThreshold:
@@ -845,12 +847,19 @@ spec:
                           True while Karpenter marks the NodePool's new nodes as Drifted right after their
                           creation, and absent otherwise.
                         type: boolean
+                      returnedNodes:
+                        description: >-
+                          The number of old nodes that are kept because a moved Pod did not become Ready. The
+                          field is absent if there are none. The Returned condition has the details.
+                        type: integer
+                        minimum: 0
                 conditions:
                   description: >-
                     The conditions of the policy. Ready is True if the policy is valid and does not conflict
                     with another policy. Halted is present only while noderotation has stopped rotating a
                     NodePool, because evicted workloads did not become Ready again or a new node turned
-                    NotReady. Each condition's message has the details.
+                    NotReady. Returned is present only while an old node is kept because its move went back.
+                    Each condition's message has the details.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
@@ -860,7 +869,7 @@ spec:
                     required: [type, status, lastTransitionTime, reason, message]
                     properties:
                       type:
-                        description: The type of the condition, which is Ready or Halted.
+                        description: The type of the condition, which is Ready, Halted or Returned.
                         type: string
                         maxLength: 316
                       status:

@@ -29,8 +29,8 @@ from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.reports.halted_condition import HALTED
 from hooks.rotation.reports.ready_condition import PreviousCondition
+from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +49,8 @@ class PolicyRequest:
     """The Ready condition in the policy's current status, or None if it is absent or invalid."""
     current_halted: PreviousCondition | None
     """The Halted condition in the policy's current status, or None if it is absent or invalid."""
+    current_returned: PreviousCondition | None
+    """The Returned condition in the policy's current status, or None if it is absent or invalid."""
 
 
 class StatusCondition(TypedDict):
@@ -127,6 +129,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
         current_ready=_previous_condition(status, READY),
         current_halted=_previous_condition(status, HALTED),
+        current_returned=_previous_condition(status, RETURNED),
     )
 
 

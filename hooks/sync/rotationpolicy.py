@@ -16,9 +16,10 @@ from hooks import names
 from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import parse_policy_sync
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
-from hooks.rotation.reports.halted_condition import HALTED
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.ready_condition import CONDITION_TRUE
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
+from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED
 from hooks.sync.nodepool import to_seconds
 
 
@@ -37,6 +38,7 @@ def sync(body: bytes, now: datetime, *, suspended: bool = False) -> bytes:
             now,
             suspended=suspended,
             shown_halted=request.current_halted,
+            shown_returned=request.current_returned,
         )
     )
 
@@ -61,12 +63,17 @@ def render(status: PolicyStatus) -> bytes:
 
 
 def _conditions(status: PolicyStatus) -> list[dict[str, str]]:
-    ready, halted = status.ready, status.halted
+    ready = status.ready
     # Ready stays first, because users read it as `.status.conditions[0]`.
     conditions = [_condition(READY, ready.status, ready.reason.value, ready.message, ready.since)]
-    if halted is not None:
-        reason = names.VERIFICATION_HAS_FAILED
-        conditions.append(_condition(HALTED, CONDITION_TRUE, reason, halted.message, halted.since))
+    for kind, reason, trouble in (
+        (HALTED, names.VERIFICATION_HAS_FAILED, status.halted),
+        (RETURNED, Reason.MOVE_RETURNED.value, status.returned),
+    ):
+        if trouble is not None:
+            conditions.append(
+                _condition(kind, CONDITION_TRUE, reason, trouble.message, trouble.since)
+            )
     return conditions
 
 
@@ -96,6 +103,7 @@ def _pool_status(pool: PoolStatus) -> dict[str, object]:
         canary=pool.canary,
         halted=pool.halted or None,
         driftLoop=pool.drift_loop or None,
+        returnedNodes=pool.returned_nodes or None,
     )
 
 

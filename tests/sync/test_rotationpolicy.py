@@ -51,7 +51,8 @@ def test_a_status_is_of_the_generation_that_was_sent_and_ready_only_if_accepted(
     request, _, told = call(name)
     condition, *others = told["status"]["conditions"]
     halted = any(pool.get("halted") for pool in told["status"]["pools"])
-    assert [other["type"] for other in others] == (["Halted"] if halted else [])
+    returned = any(pool.get("returnedNodes") for pool in told["status"]["pools"])
+    assert [other["type"] for other in others] == ["Halted"] * halted + ["Returned"] * returned
     assert condition["status"] == ("True" if condition["reason"] == "Accepted" else "False")
     assert told["status"]["observedGeneration"] == request["parent"]["metadata"]["generation"]
     assert told.keys() == {"status", "children", "resyncAfterSeconds"}

@@ -35,12 +35,16 @@ def pool_held_by(pool: Pool, policy: Policy | InvalidPolicy, now: datetime) -> I
         yield HeldBy(
             "healthUnknown", f"the hook server reports {pool.health_unknown.message[:500]!r}"
         )
-    if pool.move_problem:
-        yield HeldBy("moveNotPermitted", f"the hook server reports {pool.move_problem[:500]!r}")
     if isinstance(policy, InvalidPolicy):
         # Whether the failures would halt the NodePool depends on the policy's failureThreshold.
         pool = replace(pool, failures=None)
         policy = DEFAULT_POLICY
+    if policy.move_first and pool.move_problem:
+        why = (
+            "noderotation may not move Pods. Only a node in its last window is rotated, as with Surge."
+            f" The hook server reports {pool.move_problem[:700]!r}"
+        )
+        yield HeldBy("moveNotPermitted", why)
     found = _held_by(pool, policy, now, suspended=False)
     yield from (each for each in found if not each.of_policy)
 

@@ -20,13 +20,17 @@ from hooks.rotation.policy.schedule import compute_schedule
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import unrotatable_findings
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.rotation.reports.halted_condition import HaltedCondition, compute_halted_condition
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
     ReadyCondition,
     compute_ready_condition,
     group_selected_pools,
+)
+from hooks.rotation.reports.trouble_conditions import (
+    TroubleCondition,
+    compute_halted_condition,
+    compute_returned_condition,
 )
 from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.state.halt import halt_of
@@ -48,6 +52,7 @@ class Phase(StrEnum):
 
     Idle means that no rotation is in progress. Surging lasts until noderotation decides to delete the old
     NodeClaim, normally when the new node is ready. Draining lasts from then until the rotation ends.
+    Moving takes its place if noderotation moves the Pods before that deletion.
     """
 
     IDLE = "Idle"
@@ -79,6 +84,8 @@ class PoolStatus:
     """The old NodeClaim's name, while a rotation onto an unproven revision runs or is being verified."""
     halted: bool = False
     drift_loop: bool = False
+    returned_nodes: int = 0
+    """The number of nodes that are kept because their moves went back."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +103,8 @@ class PolicyStatus:
     resync_after: timedelta
     held_by: tuple[str, ...] = ()
     """A short name, such as "dryRun", for each obstacle that blocks rotations in the policy's NodePools."""
-    halted: HaltedCondition | None = None
+    halted: TroubleCondition | None = None
+    returned: TroubleCondition | None = None
 
 
 def status_of(
@@ -108,11 +116,12 @@ def status_of(
     *,
     suspended: bool = False,
     shown_halted: PreviousCondition | None = None,
+    shown_returned: PreviousCondition | None = None,
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
     ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
-    ``shown_halted`` is the previous Halted condition.
+    ``shown_halted`` and ``shown_returned`` are the previous Halted and Returned conditions.
     """
     # `pools` can be in any order, and does not need to include NodePools that the policy does not select.
     policy_standing = group_selected_pools(policy, policies, pools)
@@ -139,6 +148,7 @@ def status_of(
         ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
         halted=compute_halted_condition(policy_standing, shown_halted, now),
+        returned=compute_returned_condition(policy_standing, shown_returned, now),
         resync_after=MAX_RESYNC_DELAY
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),
@@ -149,7 +159,10 @@ def phase_of(lane: Lane) -> Phase:
     """Return the phase of the lane's rotation, or Idle if the lane is free."""
     if lane.anchor is None:
         return Phase.IDLE
-    return Phase.DRAINING if lane.delete_decided else Phase.SURGING
+    if not lane.delete_decided:
+        return Phase.SURGING
+    # Only the NodeClaim shows when a move has ended and Karpenter drains what is left.
+    return Phase.MOVING if lane.moves_first else Phase.DRAINING
 
 
 def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> PoolStatus:
@@ -165,6 +178,7 @@ def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> P
         node_claim=claim,
         rotations=rotations if len(rotations) > 1 else (),
         verifying=len(pending_verifications(pool)),
+        returned_nodes=len(pool.returns.latest_of_each_node),
         canary=canary[:_MAX_NAME_LENGTH] if canary else None,
         last_rotation_at=max(
             (end for end in rotation_ends if isinstance(end, datetime)), default=None

@@ -1,0 +1,104 @@
+"""Computes the Halted and Returned conditions of a RotationPolicy.
+
+Each is present, with the status True, only while one of the policy's NodePools has that trouble.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from hooks.rotation.model.durations import NEVER, format_timestamp
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.reports.ready_condition import (
+    CONDITION_TRUE,
+    MAX_MESSAGE_LENGTH,
+    PreviousCondition,
+    SelectedPools,
+)
+from hooks.rotation.state.halt import describe_halt, halt_of
+
+HALTED: Final = "Halted"
+"""The ``type`` of the condition about halted NodePools."""
+RETURNED: Final = "Returned"
+"""The ``type`` of the condition about moves that went back."""
+_MAX_DESCRIBED_POOLS: Final = 3
+"""The number of NodePools that a message describes in full. Further NodePools are only named."""
+_MAX_CAUSE_LENGTH: Final = 700
+
+
+@dataclass(frozen=True, slots=True)
+class TroubleCondition:
+    """A condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
+
+    message: str
+    since: datetime
+
+
+def compute_halted_condition(
+    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
+) -> TroubleCondition | None:
+    """Return the Halted condition, or None if none of the policy's NodePools is halted.
+
+    ``shown`` is the previous Halted condition, if any.
+    """
+    policy = standing.policy
+    # An invalid policy has no failureThreshold to compare with. Its Ready condition reports the problem.
+    if not isinstance(policy, Policy):
+        return None
+    descriptions = {
+        pool.name: describe_halt(pool.name, failures)
+        for pool in standing.governed
+        if (failures := halt_of(pool, policy)) is not None
+    }
+    return _condition(descriptions, "These NodePools are halted too", shown, now)
+
+
+def compute_returned_condition(
+    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
+) -> TroubleCondition | None:
+    """Return the Returned condition, or None if no NodePool keeps a node whose move went back.
+
+    ``shown`` is the previous Returned condition, if any.
+    """
+    descriptions = {
+        pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.moves
+    }
+    return _condition(descriptions, "Moves went back in these NodePools too", shown, now)
+
+
+def _describe_returns(pool: Pool) -> str:
+    """Return sentences about the kept node that expires first, and how many others there are."""
+    returns = pool.returns.latest_of_each_node
+    first = min(returns, key=lambda each: each.expires or NEVER)
+    sentences = [f"The move off Node {first.node} went back at {format_timestamp(first.at)}."]
+    if first.cause:
+        sentences.append(first.cause[:_MAX_CAUSE_LENGTH])
+    if first.expires is not None:
+        sentences.append(f"Karpenter expires that Node at {format_timestamp(first.expires)}.")
+    if len(returns) > 1:
+        sentences.append(f"In all, the moves off {len(returns)} Nodes went back.")
+    sentences.append(f"Fix the cause, and run `noderotation resume {pool.name}`.")
+    return " ".join(sentences)
+
+
+def _condition(
+    descriptions: Mapping[str, str],
+    about_others: str,
+    shown: PreviousCondition | None,
+    now: datetime,
+) -> TroubleCondition | None:
+    """Return the condition for the NodePools that ``descriptions`` has, or None if it has none."""
+    if not descriptions:
+        return None
+    pools = list(descriptions)
+    parts = [f"NodePool {name}: {descriptions[name]}" for name in pools[:_MAX_DESCRIBED_POOLS]]
+    others = pools[_MAX_DESCRIBED_POOLS:]
+    if others:
+        parts.append(f"{about_others}: {format_name_list(others)}.")
+    since = shown.since if shown is not None and shown.status == CONDITION_TRUE else now
+    return TroubleCondition(" ".join(parts)[:MAX_MESSAGE_LENGTH], since)
