@@ -215,7 +215,7 @@ def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:
     """Return a sentence that quotes why the workload lacks Ready Pods, or "" if Kubernetes gives no cause."""
     controller = None if workload.labels is not None else reader.controller(*workload.identity)
     if controller and controller.problem:
-        return f'{workload.title} reports "{controller.problem[:_MAX_QUOTE_LENGTH]}"'
+        return f'{workload.title} reports "{_shortened(controller.problem)}"'
     unready = [pod for pod in pods if not pod.ready]
     # What the kubelet reports about a container says more than a condition of the Pod.
     unready.sort(key=lambda pod: (not pod.problem and pod.last_crash is None, pod.key))
@@ -230,12 +230,20 @@ def quote_pod(pod: Pod) -> str:
         if kind in {"PodScheduled", "Ready"} and status != "True"
     )
     report = pod.problem or next(filter(None, conditions), "")
-    quote = f'Pod {pod.key} reports "{report[:_MAX_QUOTE_LENGTH]}"'
+    quote = f'Pod {pod.key} reports "{_shortened(report)}"'
     if pod.last_crash is None:
         return quote if report else ""
     # The kubelet's report of a crash loop only says that the container waits for its restart.
-    crash = pod.last_crash.description[:_MAX_QUOTE_LENGTH]
+    crash = _shortened(pod.last_crash.description)
     return f"{quote}, and its {crash}" if report else f"In Pod {pod.key}, {crash}"
+
+
+def _shortened(text: str) -> str:
+    """Return the beginning and the end of a long message. A wrapped error has its cause at the end."""
+    if len(text) <= _MAX_QUOTE_LENGTH:
+        return text
+    half = _MAX_QUOTE_LENGTH // 2
+    return f"{text[:half]} ... {text[-half:]}"
 
 
 def changed_after(pod: Pod, time: datetime) -> bool:

@@ -114,12 +114,9 @@ class Search(ABC):
         for claim in with_reserves(self._situation, queue, blocked):
             if ignore(claim):
                 continue
-            if (examined := self._examine(claim)) is None:
-                yield Selection(partial=True)
-                return
-            result, blocker = examined
-            if blocker is None:
-                yield Selection(claim, result.workloads, is_retry=self._is_retry(claim, result))
+            result, blocker = self._examine(claim) or (None, None)
+            if result is None or blocker is None:
+                yield self._selection(claim, result)
                 continue
             if blocker.reason is Reason.NO_CANDIDATE:
                 continue
@@ -144,10 +141,14 @@ class Search(ABC):
         is_pressed = is_in_last_window(timetable, first.claim, now)
         return first if is_pressed and not is_in_last_window(timetable, other.claim, now) else other
 
-    def _is_retry(self, claim: Claim, result: NodeCheckResult) -> bool:
-        if not self._situation.policy.move_first:
-            return False
-        return has_failed_before(self.candidate(claim).knowing(result.workloads, result.size))
+    def _selection(self, claim: Claim, result: NodeCheckResult | None) -> Selection:
+        """Return the selection of a NodeClaim, or the end of the search if no time was left to examine it."""
+        if result is None:
+            return Selection(partial=True)
+        is_retry = self._situation.policy.move_first and has_failed_before(
+            self.candidate(claim).knowing(result.workloads, result.size)
+        )
+        return Selection(claim, result.workloads, is_retry=is_retry)
 
     @abstractmethod
     def _examine(self, claim: Claim) -> Examined | None:

@@ -17,6 +17,7 @@ from hooks.rotation.model.moves import MoveState, Return, Returns
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.writes import ProtectNode, ReopenNode, Write
+from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.state.records import to_annotation
 
@@ -28,7 +29,9 @@ def review_returns(view: View) -> Upkeep:
     """Return the changes that record new returns, forget obsolete ones, and protect their old Nodes."""
     policy = view.governance.policy
     stored = view.pool.returns
-    if policy is None or not policy.move_first:
+    # A typing error during the repair must neither end the alert nor expose the old node to consolidation.
+    is_faulty = view.governance.kind in {GovernanceKind.INVALID, GovernanceKind.CONFLICT}
+    if not is_faulty and (policy is None or not policy.move_first):
         return Upkeep({names.RETURNS: None} if stored.moves else {})
     returns = {(each.claim, each.at): each for each in stored.moves if _is_current(view, each)}
     returns |= {(each.claim, each.at): each for each in _returns_in_progress(view)}
