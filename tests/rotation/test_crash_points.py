@@ -21,6 +21,7 @@ from hooks.rotation.model.reasons import Reason
 from tests.support.arrivals import LINES, SERIES, differences, ending, recorded, strike
 from tests.support.journeys import IN_LANES, JOURNEYS
 from tests.support.mishaps import Fault, Journey, Run
+from tests.support.move_journeys import MOVE_JOURNEYS
 from tests.support.recording import BESIDE, STRAYS, TELL, Passed, Point
 from tests.support.stage import CREATE, REMOVE, UPDATE
 
@@ -89,7 +90,8 @@ def points() -> dict[Journey, list[tuple[Passed, Point]]]:
 
 
 def test_the_journeys_take_every_step() -> None:
-    taken = {passed.decision.step for journey in JOURNEYS for passed in recorded(journey)[1]}
+    journeys = (*JOURNEYS, *MOVE_JOURNEYS)
+    taken = {passed.decision.step for journey in journeys for passed in recorded(journey)[1]}
     assert {*Step} - taken == {Step.STOP}
 
 

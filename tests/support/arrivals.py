@@ -15,11 +15,13 @@ from typing import Any, Final
 from hooks import names
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.events import DRAIN, SURGE_WAIT
-from tests.support.live import CLAIM, NODE, POD, Json
+from tests.support.live import CLAIM, DEPLOYMENT, NODE, POD, Json
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed, Point, record
+from tests.support.rollouts import traces_of_restart
 
-STAMP: Final = re.compile(r"20\d\d-\d\d-\d\dT[\d:.]+Z")
+STAMP: Final = re.compile(r"20\d\d-\d\d-\d\dT[\d:.]+Z|(?<=after )\d+m\d+s")
+"""A point in time, or the time for which a Pod was awaited."""
 ANY_TIME: Final = "some time"
 LINES: Final = {
     "candidate selected surge": names.ROTATION_STARTED,
@@ -70,15 +72,15 @@ def ending(run: Run) -> dict[str, Any]:
             name: (pod["status"]["phase"], pod["spec"].get("nodeName"))
             for name, pod in cluster.objects[POD].items()
         },
+        "evictions": Counter(cluster.evicted),
+        "restarts": {name: traces_of_restart(d) for name, d in cluster.objects[DEPLOYMENT].items()},
         "events": Counter(
             f"{event['reason']} {event['regarding']['name']}" for event in cluster.events.values()
         ),
         "lines": {
             line: _whole(run, run.told[line], reason) for line, reason in lines_of(run).items()
         },
-        "counted": {
-            series: _whole(run, run.numbers()[series], reason) for series, reason in SERIES.items()
-        },
+        "counted": {series: _counted(run, series) for series in SERIES},
         "durations": {series: run.numbers()[series] for series in DURATIONS},
     }
 
@@ -90,6 +92,14 @@ def _whole(run: Run, found: int, reason: str) -> int:
     answer counts, also if it was there already; that takes two faults.
     """
     return found + run.untold[reason] - run.retold[reason]
+
+
+def _counted(run: Run, series: str) -> int:
+    count = _whole(run, run.numbers()[series], SERIES[series])
+    # A return counts as a failure, and has an Event but no line of its own.
+    if SERIES[series] == Reason.ROTATION_FAILED:
+        return _whole(run, count, Reason.MOVE_RETURNED)
+    return count
 
 
 def _notes(thing: Json) -> dict[str, object]:

@@ -76,6 +76,7 @@ class Journey:
     happens: tuple[Happening | Strike, ...] = ()
     ready: bool = True
     at_once: bool = False
+    surroundings: type[Surroundings] = Surroundings
 
     @property
     def faulty(self) -> bool:
@@ -92,7 +93,9 @@ class Run:
         self.journey = journey
         self.cluster = Stage(world.live(), policies)
         self.cluster.now = NOW
-        self.around = Surroundings(self.cluster, ready=journey.ready, at_once=journey.at_once)
+        self.around = journey.surroundings(
+            self.cluster, ready=journey.ready, at_once=journey.at_once
+        )
         self.happened = 0
         self.forestalled: tuple[int, ...] = ()
         """Which of the journey's happenings never came."""
@@ -160,11 +163,14 @@ class Run:
             return True
         return self.calm >= 2 and self.happened >= len(self.journey.happens)
 
-    def round(self, strike: tuple[int, Fault] | None = None) -> None:
-        """One pass, what happens after it, what goes on around, and the time to the next."""
+    def round(self, strike: tuple[int, Fault] | None = None, request: Json | None = None) -> None:
+        """One pass, what happens after it, what goes on around, and the time to the next.
+
+        ``request`` is sent instead of an up-to-date one.
+        """
         if self.passes == 0:
             self._happen()
-        if self.calm >= 2:
+        if self.calm >= 2 and self.happened < len(self.journey.happens):
             # What it waits for can't come any more: a mishap has taken another way.
             self.forestalled += (self.happened,)
             self.happened += 1
@@ -172,7 +178,7 @@ class Run:
         self.passes += 1
         assert self.passes < LONGEST, f"{self.journey.name} doesn't come to rest"
         before = self._version()
-        back = self._pass(strike)
+        back = self._pass(strike, request or self.cluster.request())
         self._happen()
         self.around.act()
         moved = self._version() != before
@@ -201,8 +207,7 @@ class Run:
 
     # --- one pass ---
 
-    def _pass(self, strike: tuple[int, Fault] | None) -> float:
-        request = self.cluster.request()
+    def _pass(self, strike: tuple[int, Fault] | None, request: Json | None) -> float:
         if request is None:
             return QUIET
         self.striking = Striking(self, request, strike)

@@ -162,10 +162,19 @@ def _may_be(write: Write, kind: str, name: str) -> bool:
             return (kind, name) == (CLIENT[2], write.claim)
         case DeletePlaceholder():
             return (kind, name) == (CLIENT[4], write.name)
-        case DeleteUnusedClaim() | EvictPods() | UndoRestarts():
-            return kind == CLIENT[2] and isinstance(write, DeleteUnusedClaim)
         case EmitEvent():
             return (kind, name) == (CLIENT[3], write.name)
+        case _:
+            return _may_be_one_of_several(write, kind, name)
+
+
+def _may_be_one_of_several(write: Write, kind: str, name: str) -> bool:
+    """Return whether the call can belong to a write that chooses its objects only when it is sent."""
+    if isinstance(write, EvictPods):
+        return kind == CLIENT[5] and any(name == f"{p.namespace}/{p.name}" for p in write.pods)
+    if isinstance(write, UndoRestarts):
+        return kind == CLIENT[6]
+    return isinstance(write, DeleteUnusedClaim) and kind == CLIENT[2]
 
 
 def _step_of(write: Write, decision: Decision, anchor: str | None) -> str:

@@ -9,24 +9,42 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from http import HTTPStatus
 from typing import TypeVar
 
 from typing_extensions import override
 
-from hooks.cluster.errors import AlreadyExists
+from hooks.admission.eviction import EvictionReview
+from hooks.cluster.errors import AlreadyExists, TooManyRequests
+from simulator.cluster.errors import ApiError
 from simulator.cluster.store.identity import copied
+from tests.support.calls import settings_from
 from tests.support.editable_store import Objects
 from tests.support.live import FIRST_REVISION, POD, Json
 from tests.support.metamodel import Cluster
+from tests.support.rollouts import DRAIN_CONTROLLERS
+from tests.support.world import template
 
 T = TypeVar("T")
 
-CLIENT = ("patch nodeclaims", "patch nodes", "delete nodeclaims", "create events", "delete pods")
+CLIENT = (
+    "patch nodeclaims",
+    "patch nodes",
+    "delete nodeclaims",
+    "create events",
+    "delete pods",
+    "create evictions",
+    "patch deployments",
+)
 """What the hook writes itself, in the words of :class:`tests.support.live.Live`."""
 UPDATE, REMOVE, CREATE = "update parent", "delete attachment", "create attachment"
 ANSWER = (UPDATE, REMOVE, CREATE)
 """What Metacontroller writes, in its order."""
 BEFORE, AFTER = "before", "after"
+_NO_PERMISSION = (
+    'pods is forbidden: User "system:serviceaccount:node-rotation-system:noderotation-hooks" cannot'
+    ' create resource "pods/eviction" in API group ""'
+)
 
 
 class Stage(Cluster):
@@ -41,6 +59,10 @@ class Stage(Cluster):
         self.at = quiet
         self.denies = False
         """Whether a quota keeps every new Pod out."""
+        self.may_evict = True
+        """Whether the hook server has the permission to evict Pods."""
+        self.evicted: tuple[str, ...] = ()
+        """Each accepted eviction, as in "web-of-old from node-old"."""
         self._answering = False
 
     def fork(self) -> Stage:
@@ -49,6 +71,8 @@ class Stage(Cluster):
         other.now = self.now
         other.events = dict(self.events)
         other.denies = self.denies
+        other.may_evict = self.may_evict
+        other.evicted = self.evicted
         return other
 
     def _through(self, kind: str, name: str, write: Callable[[], T]) -> T:
@@ -64,11 +88,40 @@ class Stage(Cluster):
         try:
             with super().writing(verb, name, logged):
                 yield
-        except AlreadyExists:
-            # The client takes an Event that is there already for a success, so the write has an end.
+        except (AlreadyExists, TooManyRequests):
+            # An Event that is there already and an eviction that is denied are no failures to the client.
             self.at(AFTER, verb, name)
             raise
         self.at(AFTER, verb, name)
+
+    @override
+    def _evict(
+        self, namespace: str, name: str, *, uid: str, grace_seconds: int | None, dry_run: bool
+    ) -> None:
+        if not self.may_evict:
+            raise ApiError(HTTPStatus.FORBIDDEN, "Forbidden", _NO_PERMISSION)
+        if self.objects[DRAIN_CONTROLLERS] and not dry_run:
+            self._ask_graceful_drain(namespace, name, uid)
+        pod = self.objects[POD].get(f"{namespace}/{name}")
+        super()._evict(namespace, name, uid=uid, grace_seconds=grace_seconds, dry_run=dry_run)
+        # The eviction of a Pod that is terminating already does nothing.
+        if pod is not None and not dry_run and "deletionTimestamp" not in pod["metadata"]:
+            self.evicted += (f"{name} from {pod['spec']['nodeName']}",)
+
+    def _ask_graceful_drain(self, namespace: str, name: str, uid: str) -> None:
+        """Call the real eviction webhook, and raise its denial. No fault strikes at its writes."""
+        review = template("evictionreview")
+        target = {"namespace": namespace, "name": name}
+        eviction = {"metadata": target, "deleteOptions": {"preconditions": {"uid": uid}}}
+        review["request"] |= target | {"object": eviction}
+        webhook = EvictionReview(settings_from({}), self.within, self._clock)
+        at, self.at = self.at, quiet
+        try:
+            response = json.loads(webhook(json.dumps(review).encode(), deadline=0.0))["response"]
+        finally:
+            self.at = at
+        if not response["allowed"]:
+            raise ApiError(response["status"]["code"], "", response["status"]["message"])
 
     @override
     def apply(self, request: Json, body: bytes) -> None:

@@ -39,12 +39,16 @@ class Surroundings:
         """The state that a pre-pull Pod's container reaches, or None if the pull never ends."""
         self.born = 0
 
-    def act(self) -> None:
-        """One round."""
-        rules: tuple[Callable[[], bool], ...] = (
+    def rules(self) -> tuple[Callable[[], bool], ...]:
+        """Return the rules in the order of their precedence. Each returns whether it changed anything."""
+        return (
             self.bury, self.run, self._bind, self._bring, self._finish, self._move,
             self._start, self._pull,
         )  # fmt: skip
+
+    def act(self) -> None:
+        """One round."""
+        rules = self.rules()
         for rule in reversed(rules) if self.at_once else rules:
             if rule() and not self.at_once:
                 break

@@ -13,7 +13,7 @@ from typing_extensions import override
 
 from hooks import names
 from tests.support.live import Json
-from tests.support.world import DUE, World, workload
+from tests.support.world import DUE, World, uid_of, workload
 
 APP: Final = "app"
 """The label by which each ReplicaSet selects its Pods. The value is the ReplicaSet's name."""
@@ -27,6 +27,13 @@ def replica(app: str, on: str, *, ready: bool = True) -> Json:
     return pod
 
 
+def sibling(pod: Json) -> Json:
+    """Return the Pod under another name, as the second replica of its ReplicaSet."""
+    name = pod["metadata"]["name"] + "-2"
+    pod["metadata"] |= {"name": name, "uid": uid_of(name)}
+    return pod
+
+
 def set_ready(pod: Json, since: str | None) -> None:
     """Make the Pod Ready from the time ``since``. For None, make it a Pod that has never been Ready."""
     status = {"status": "True", "lastTransitionTime": since} if since else {"status": "False"}
@@ -37,6 +44,16 @@ def recreate(pod: Json, node: str, now: str) -> None:
     """Turn an evicted Pod into its replacement on ``node``, which has the same name and is not Ready yet."""
     pod["spec"]["nodeName"] = node
     pod["metadata"]["creationTimestamp"] = now
+    set_ready(pod, None)
+
+
+def replace_evicted(pod: Json, now: str) -> None:
+    """Turn an evicted Pod into its replacement, which has the same name, another UID and no node yet."""
+    meta = pod["metadata"]
+    meta |= {"uid": uid_of(meta["uid"]), "creationTimestamp": now}
+    meta.pop("deletionTimestamp", None)
+    meta.pop("deletionGracePeriodSeconds", None)
+    pod["spec"].pop("nodeName", None)
     set_ready(pod, None)
 
 

@@ -24,7 +24,7 @@ from hooks.rotation.state.records import protecting_claims
 def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
     """Return whether the NodeClaim is annotated as being rotated, although no lane is rotating it."""
     # The states `failed` and `expired` do not count, because they are meant to remain after a rotation.
-    in_progress = claim.state in {ClaimState.PENDING, ClaimState.MOVING, ClaimState.DRAINING}
+    in_progress = claim.state in {ClaimState.PENDING, ClaimState.DRAINING} or claim.has_begun_move
     # A NodeClaim that is being deleted is left to Karpenter.
     if not in_progress or claim.deleting:
         return False
@@ -34,9 +34,8 @@ def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
 def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     """Return the patches and log lines that clean up after rotations that the NodePool no longer records."""
     nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
-    claims = [
-        claim for claim in obs.claims if claim.state and is_orphaned_claim(claim, obs.pool.lanes)
-    ]
+    annotated = (claim for claim in obs.claims if claim.state or claim.move)
+    claims = [claim for claim in annotated if is_orphaned_claim(claim, obs.pool.lanes)]
     if not nodes and not claims:
         return Upkeep()
     # The objects come from Metacontroller's request, which may be stale. Read the NodePool from the API
@@ -51,9 +50,7 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     ]
     orphaned = [claim for claim in claims if is_orphaned_claim(claim, current_pool.lanes)]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
-    writes += [
-        UndoRestarts(claim.node_name, obs.now) for claim in orphaned if claim.move is not None
-    ]
+    writes += [UndoRestarts(claim.node_name, obs.now) for claim in orphaned if claim.has_begun_move]
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.

@@ -112,11 +112,14 @@ class Claim:
         return self.retry_count if isinstance(self.retry_count, int) else _ASSUMED_RETRY_COUNT
 
     @property
-    def is_moving(self) -> bool:
-        """Whether a move of the node's Pods has begun and has yet to end, even if its record is damaged."""
-        if self.state is ClaimState.DRAINING:
-            return False
+    def has_begun_move(self) -> bool:
+        """Whether the current attempt has begun to move the node's Pods, even if its record is damaged."""
         return self.state is ClaimState.MOVING or self.move is not None
+
+    @property
+    def is_moving(self) -> bool:
+        """Whether a move of the node's Pods has begun, and has not reached the deletion."""
+        return self.has_begun_move and self.state is not ClaimState.DRAINING
 
     @property
     def was_frozen(self) -> bool:

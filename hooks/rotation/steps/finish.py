@@ -14,9 +14,10 @@ from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import ZERO, format_go_duration
 from hooks.rotation.model.lane import Lane, Mode
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EmitEvent, UndoRestarts
+from hooks.rotation.model.writes import EmitEvent, ReopenNode, UndoRestarts, Write
 from hooks.rotation.policy.governance import NOT_GOVERNED
 from hooks.rotation.reports import events
 from hooks.rotation.state.annotations import (
@@ -31,9 +32,24 @@ from hooks.rotation.steps.protect import record_successor, unprotect
 def stand_down(view: View) -> Decision:
     """Undo the rotation's changes to Nodes, such as the cordon, because the NodePool is being deleted."""
     anchor = view.lane.anchor
-    writes = unprotect(view)
+    writes = (*_abandon_move(view), *unprotect(view))
     # No rotation starts and no NodeClaim is deleted in a NodePool that is being deleted.
     return Decision(Step.STAND_DOWN, Reason.POOL_DELETING, claim=anchor, writes=writes)
+
+
+def _abandon_move(view: View) -> tuple[Write, ...]:
+    """Return the writes that undo a move's restarts and taints, because no later sync may come to do that."""
+    claim = view.claim
+    if claim is None or not claim.has_begun_move or claim.deleting:
+        return ()
+    rotation = Rotation(view, claim)
+    closed = claim.move.closed if isinstance(claim.move, MoveState) else ()
+    return (
+        rotation.claim_precondition(),
+        UndoRestarts(claim.node_name, view.now),
+        *(ReopenNode(node) for node in closed),
+        rotation.patch(record_attempt_end(None, view.now)),
+    )
 
 
 def completed(view: View) -> Decision:
@@ -114,7 +130,7 @@ def governance_lost(rotation: Rotation) -> Decision:
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
     )
     needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
-    undo = () if claim.move is None else (UndoRestarts(claim.node_name, rotation.now),)
+    undo = (UndoRestarts(claim.node_name, rotation.now),) if claim.has_begun_move else ()
     if needs_cleanup and (view.kept_placeholder is not None or view.lane.delete_decided):
         # As in a rollback, the new node may be deleted only after a hook response has removed the
         # placeholder Pod.
@@ -130,8 +146,8 @@ def governance_lost(rotation: Rotation) -> Decision:
     has_leftovers = claim.started_at is not None or claim.surge_claim is not None
     # A NodeClaim that is `failed` from an earlier attempt keeps that state, so its retry delay still
     # applies.
-    in_flight = claim.state in {ClaimState.PENDING, ClaimState.MOVING, ClaimState.DRAINING}
-    needs_reset = in_flight or (claim.state is None and has_leftovers)
+    in_flight = claim.state in {ClaimState.PENDING, ClaimState.DRAINING}
+    needs_reset = in_flight or claim.has_begun_move or (claim.state is None and has_leftovers)
     end_attempt = rotation.patch(record_attempt_end(None, rotation.now)) if needs_reset else None
     reason = NOT_GOVERNED[view.governance.kind]
     event = events.governance_lost_event(view, claim, reason)
