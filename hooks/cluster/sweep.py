@@ -150,11 +150,13 @@ def sweep_all(connection: Connection, namespace: str, *, dry_run: bool = False) 
     for node in editor.list_with_keys(NODE, (*MARKER_KEYS, *CLOSED_KEYS)) or []:
         editor.patch(NODE, node, lambda obj: _and_reopen(obj, _unprotect_patch(obj)))
     claims = editor.list_with_keys(NODECLAIM, CLAIM_KEYS) or []
-    for claim in claims:
-        # The NodeClaim's record stays until its restarts are undone, so that a second run finds them.
-        if _undo_restarts_of_move(editor, claim):
-            editor.patch(NODECLAIM, claim, _removal_of(CLAIM_KEYS))
-    _remove_drain_annotations(editor)
+    # A second run finds a restart through the annotations of the NodeClaim and of the Deployment. So these
+    # stay until the restart has been undone.
+    undone = [claim for claim in claims if _undo_restarts_of_move(editor, claim)]
+    for claim in undone:
+        editor.patch(NODECLAIM, claim, _removal_of(CLAIM_KEYS))
+    if len(undone) == len(claims):
+        _remove_drain_annotations(editor)
     return _result(editor)
 
 
@@ -302,7 +304,7 @@ def _unprotect_or_label_patch(obj: Json, pools: Sequence[Pool]) -> list[Json]:
 def _fail_if_orphaned_patch(obj: Json, pools: Sequence[Pool], now: datetime) -> list[Json]:
     claim = parse_named(parse_nodeclaim, "NodeClaim", obj)
     # The NodePool's sync ends an orphaned move, because it also undoes the restarts.
-    if claim.move is not None or not is_orphaned_claim(
+    if claim.has_begun_move or not is_orphaned_claim(
         claim, (lane for pool in pools for lane in pool.lanes)
     ):
         return []
