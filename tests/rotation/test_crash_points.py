@@ -92,7 +92,7 @@ def points() -> dict[Journey, list[tuple[Passed, Point]]]:
 def test_the_journeys_take_every_step() -> None:
     journeys = (*JOURNEYS, *MOVE_JOURNEYS)
     taken = {passed.decision.step for journey in journeys for passed in recorded(journey)[1]}
-    assert {*Step} - taken == {Step.STOP}
+    assert taken == {*Step}
 
 
 def test_the_journeys_make_every_write_that_a_step_can_make() -> None:

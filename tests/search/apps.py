@@ -1,7 +1,7 @@
 """What happens to the workloads whose health the search follows, and to drift and halts.
 
-Only the beginnings about workload safety have such workloads, in ``State.apps``. A drain moves a Pod when
-the old NodeClaim is gone. The new Pod has the old Pod's name, and has never been Ready.
+Only the beginnings about workload safety and moves have such workloads, in ``State.apps``. A drain moves
+a Pod when the old NodeClaim is gone. The new Pod has the old Pod's name, and has never been Ready.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from functools import cache
 from typing import Final
 
 from hooks import names
-from tests.search.hands import CLOCK
+from tests.search.clock import now_of
 from tests.search.state import State, find, put
 from tests.search.things import Thing, changed, with_condition
 from tests.support.workloads import is_ready, recreate, set_drifted, set_ready
@@ -42,7 +42,7 @@ def moved_off(state: State, claim: Thing) -> tuple[Thing, ...]:
     successor = find(state.claims, claim.note(names.SURGE_CLAIM))
     target = ELSEWHERE if successor is None else successor.obj["status"]["nodeName"]
     evicted = (pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"])
-    return put(state.apps, *(_recreated(pod, target, CLOCK[state.phase]) for pod in evicted))
+    return put(state.apps, *(_recreated(pod, target, now_of(state)) for pod in evicted))
 
 
 @cache
@@ -51,9 +51,20 @@ def _recreated(pod: Thing, node: str, now: str) -> Thing:
 
 
 def node_of(pod: Thing) -> str:
-    """Return the name of the Pod's Node."""
-    name: str = pod.obj["spec"]["nodeName"]
+    """Return the name of the Pod's Node, or "" if the Pod has not been scheduled."""
+    name: str = pod.obj["spec"].get("nodeName", "")
     return name
+
+
+def ready_at(pod: Thing) -> str | None:
+    """Return when the Pod last became Ready, or None if it has never been Ready."""
+    since: str | None = pod.obj["status"]["conditions"][0].get("lastTransitionTime")
+    return since
+
+
+def can_start(state: State, pod: Thing) -> bool:
+    """Return whether the Pod is on a Node on which it can become Ready."""
+    return node_of(pod) == "node-old" if state.has_bad_image else bool(node_of(pod))
 
 
 def unready(state: State) -> Iterator[Thing]:

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cache, partial
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from hooks import names
-from tests.search import apps, safety_judge
-from tests.search.hands import CLOCK, LAST
+from tests.search import apps, evictions, safety_judge
+from tests.search.clock import CLOCK, LAST, in_next_phase, now_of
 from tests.search.judge import FROZEN
+from tests.search.move_judge import waits_for_the_scheduler
 from tests.search.promises import LANES, ready
 from tests.search.state import State, after, drop, find, put
 from tests.search.things import (
@@ -34,8 +35,17 @@ BORN: Final = tuple(text[:-2] + "9Z" for text in CLOCK)
 """When a fresh node is born: some seconds into the phase."""
 MOST_BORN: Final = 2
 FRESH: Final = "node-new"
-Rules: TypeAlias = tuple[Thing, Thing]
-"""The policy, and the same suspended."""
+SCHEDULER_DELAY: Final = 3
+"""The seconds that pass between a failure and the eviction that sends the failed Pod back."""
+
+
+class Rules(NamedTuple):
+    """The policy, and what a user may turn it into."""
+
+    normal: Thing
+    suspended: Thing
+    other_strategies: tuple[Thing, ...] = ()
+    """Only a search that has these also damages the records of a move, and forges requests."""
 
 
 class Move(NamedTuple):
@@ -61,12 +71,22 @@ def helpful(state: State) -> Iterator[Move]:
     for claim in state.claims:
         if claim.deleting:
             yield Move(f"{claim.name} is gone", 0, partial(_vanish, state, claim))
-    for pod in apps.unready(state):
-        started = apps.ready_since(pod, CLOCK[state.phase])
-        yield Move(f"{pod.name} becomes Ready", 0, partial(_app, state, started))
+    yield from _workloads(state)
     for pod in state.jobs:
         rest = drop(state.jobs, pod.name)
         yield Move(f"{pod.name} finishes", 0, partial(state._replace, jobs=rest))
+
+
+def _workloads(state: State) -> Iterator[Move]:
+    for pod in apps.unready(state):
+        if apps.can_start(state, pod):
+            started = apps.ready_since(pod, now_of(state))
+            yield Move(f"{pod.name} becomes Ready", 0, partial(_app, state, started))
+    for name, new in (*evictions.placements(state), *evictions.rollout_steps(state)):
+        yield Move(name, 0, new._replace)
+    if state.flight is None and waits_for_the_scheduler(state):
+        seconds = state.seconds + SCHEDULER_DELAY
+        yield Move("some seconds pass", 0, partial(state._replace, seconds=seconds))
 
 
 def _app(state: State, pod: Thing) -> State:
@@ -139,7 +159,7 @@ def _vanish(state: State, claim: Thing) -> State:
         state,
         claims=drop(state.claims, claim.name),
         nodes=drop(state.nodes, where),
-        pods=put(state.pods, *(going(pod, CLOCK[state.phase]) for pod in there)),
+        pods=put(state.pods, *(going(pod, now_of(state)) for pod in there)),
         apps=apps.moved_off(state, claim),
         moved=safety_judge.without_recovered(state, where),
         lived_on=state.lived_on - {where},
@@ -165,7 +185,7 @@ def cluster(state: State) -> Iterator[Move]:
             yield from _host(state, host)
     yield from _crashes(state)
     if state.flight is None and state.old is None and state.phase < LAST:
-        yield Move("time passes", 1, partial(state._replace, phase=state.phase + 1))
+        yield Move("time passes", 1, partial(in_next_phase, state))
 
 
 def _crashes(state: State) -> Iterator[Move]:
@@ -186,7 +206,7 @@ def reprieves(state: State) -> Iterator[Move]:
 
 
 def _expire(state: State, claim: Thing) -> State:
-    return after(state, claims=put(state.claims, going(claim, CLOCK[state.phase])))
+    return after(state, claims=put(state.claims, going(claim, now_of(state))))
 
 
 def removed(pods: tuple[Thing, ...], pod: Thing, now: str) -> tuple[Thing, ...]:
@@ -195,7 +215,7 @@ def removed(pods: tuple[Thing, ...], pod: Thing, now: str) -> tuple[Thing, ...]:
 
 
 def _preempt(state: State, pod: Thing) -> State:
-    return after(state, pods=removed(state.pods, pod, CLOCK[state.phase]))
+    return after(state, pods=removed(state.pods, pod, now_of(state)))
 
 
 def _host(state: State, host: Thing) -> Iterator[Move]:
@@ -237,6 +257,8 @@ def operators(state: State, rules: Rules) -> Iterator[Move]:
                 1,
                 partial(_note, state, pool, key, anchor),
             )
+    if rules.other_strategies:
+        yield from _damages(state, pool)
     if not pool.deleting:
         yield Move("the NodePool is deleted", 1, partial(delete_pool, state, pool))
 
@@ -247,21 +269,37 @@ def _note(state: State, pool: Thing, key: str, value: str | None) -> State:
 
 def delete_pool(state: State, pool: Thing) -> State:
     """Somebody deletes the NodePool."""
-    return after(state, pool=going(pool, CLOCK[state.phase]))
+    return after(state, pool=going(pool, now_of(state)))
 
 
 def rules(**spec: Any) -> Rules:
     """A policy, and the same suspended."""
-    return thing(POLICY, policy(**spec)), thing(POLICY, policy(**spec | {"suspend": True}))
+    return Rules(thing(POLICY, policy(**spec)), thing(POLICY, policy(**spec | {"suspend": True})))
 
 
 def _policy(state: State, rules: Rules) -> Iterator[Move]:
-    normal, suspended = rules
+    normal, suspended, other_strategies = rules
     if state.policy is not normal:
         yield Move("the policy is as it was", 0, partial(state._replace, policy=normal))
     else:
         yield Move("the policy is deleted", 1, partial(state._replace, policy=None))
         yield Move("the policy is suspended", 1, partial(state._replace, policy=suspended))
+        for other in other_strategies:
+            name = f"the strategy becomes {other.obj['spec']['strategy']}"
+            yield Move(name, 1, partial(state._replace, policy=other))
+
+
+def _damages(state: State, pool: Thing) -> Iterator[Move]:
+    """Yield the edits with which a user or a tool can damage the records of a move."""
+    claim = find(state.claims, "old")
+    if claim is None or claim.deleting or claim.note(names.MOVE) is None:
+        return
+    for key in (names.MOVE, names.STATE):
+        for word, value in (("removed", None), ("garbled", "?")):
+            claims = put(state.claims, noted(claim, ((key, value),)))
+            yield Move(f"{key} is {word}", 1, partial(after, state, claims=claims))
+    wiped = noted(pool, tuple((key, None) for key in pool.notes if key.startswith(names.PREFIX)))
+    yield Move("the NodePool's annotations are wiped", 1, partial(after, state, pool=wiped))
 
 
 def _marks(state: State) -> Iterator[Move]:

@@ -10,12 +10,11 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from tests.search.around import Move
+from tests.search.around import Move, Rules
 from tests.search.moves import moves
 from tests.search.promises import Broken
 from tests.search.rest import Rest, core, core_key, endings
 from tests.search.state import State
-from tests.search.things import Thing
 
 
 @dataclass(frozen=True)
@@ -24,7 +23,7 @@ class Beginning:
 
     name: str
     state: State
-    rules: tuple[Thing, Thing]
+    rules: Rules
 
 
 @dataclass

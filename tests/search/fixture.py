@@ -13,16 +13,18 @@ from pathlib import Path
 
 from hooks import names
 from tests.search.around import Move
+from tests.search.clock import now_of
 from tests.search.explore import Beginning
-from tests.search.hands import CLOCK, RESIDENTS
+from tests.search.hands import RESIDENTS
 from tests.search.moves import moves
 from tests.search.state import Groups, State, shown
 from tests.search.things import Thing
 from tests.support.fixtures import NODEPOOL, Fixture
 from tests.support.jsontext import text_of
-from tests.support.live import CLAIM, NODE, POD, POOL, Json
+from tests.support.live import CLAIM, DEPLOYMENT, NODE, POD, POOL, REPLICASET, Json
 from tests.support.mergepatch import IS
 from tests.support.metamodel import CONTROLLER
+from tests.support.rollouts import owners
 from tests.support.wire import Objects, objects_of
 from tests.support.workloads import replica_sets
 
@@ -55,7 +57,7 @@ def fixture_of(taken: Taken, why: str) -> Fixture:
         hook=NODEPOOL,
         name="trace",
         why=why,
-        now=CLOCK[state.phase],
+        now=now_of(state),
         request=_request(state, _groups(taken)),
         live=_live(state),
         events=tuple(sorted(name for name, *_ in state.events)),
@@ -94,12 +96,15 @@ def _live(state: State) -> Objects:
     residents = [pod for host in state.nodes for pod in RESIDENTS.get(host.name, ())]
     residents += (*state.apps, *state.jobs)
     pool = () if state.pool is None else (state.pool,)
-    return {
+    owning: Objects = {REPLICASET: {}} if state.deployment is None else owners()
+    if state.deployment is not None:
+        owning[DEPLOYMENT] = _named((state.deployment,), "default/")
+    return owning | {
         POOL: _named(pool),
         CLAIM: _named(state.claims),
         NODE: _named(state.nodes),
         POD: _named(state.pods, f"{names.NAMESPACE}/") | _named(residents, "default/"),
-        "replicasets": replica_sets(pod.obj for pod in state.apps),
+        REPLICASET: replica_sets(pod.obj for pod in state.apps) | owning[REPLICASET],
     }
 
 
@@ -118,7 +123,7 @@ def dump(beginning: Beginning, steps: Sequence[str], promise: str, folder: Path)
 
 def file_of(one: Fixture) -> Json:
     """What the file of a fixture tells; of live objects what the request shows otherwise."""
-    shown: Objects = {"replicasets": {}} | objects_of(one.request)
+    shown: Objects = {kind: {} for kind in one.live} | objects_of(one.request)
     live = {
         kind: {
             name: {IS: thing} for name, thing in things.items() if shown[kind].get(name) != thing

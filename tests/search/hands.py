@@ -20,6 +20,8 @@ from hooks.cluster.errors import Conflict, NotFound
 from hooks.cluster.reader import ApiReader
 from hooks.cluster.resources import (
     DAEMONSETS,
+    DECORATORCONTROLLERS,
+    DEPLOYMENTS,
     EVENTS,
     JOBS,
     NODEPOOLS,
@@ -32,26 +34,14 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.selectors import Selector, matches
+from tests.search.clock import time_at
+from tests.search.evictions import is_denied
 from tests.search.state import State, find
 from tests.search.things import Thing, going, thing
 from tests.support.live import POD, Json
+from tests.support.rollouts import SINGLE, owners
 from tests.support.workloads import APP, app_of, replica_sets
 from tests.support.world import workload
-
-CLOCK: Final = (
-    "2026-11-29T20:00:00Z",
-    "2026-11-29T20:05:30Z",
-    "2026-11-29T20:16:30Z",
-    "2026-11-29T20:47:00Z",
-    "2026-11-29T22:30:00Z",
-    "2026-11-29T22:40:00Z",
-    "2026-11-29T22:50:00Z",
-    "2026-11-29T23:10:00Z",
-)
-"""The phases of time: at first; past readyTimeout; past the pauses; past the backoff; the window
-shut; past readyTimeout then; and two more, in which the last verifications end."""
-LAST: Final = 4
-"""The last phase of a search; only what comes to rest afterwards goes on to the very last."""
 
 RESIDENTS: Final[Mapping[str, tuple[Thing, ...]]] = {
     "node-old": (
@@ -65,17 +55,21 @@ RESIDENTS: Final[Mapping[str, tuple[Thing, ...]]] = {
 WORKLOADS: Final = {"old": "web", "other": "web", "third": "shop", "new": "cart"}
 LANDED: Final = thing(POD, workload("late-1", "new"))
 """A workload that comes to live on a fresh Node."""
+_OWNERS: Final = owners()
 
 
 @dataclass(frozen=True, slots=True)
 class Effect:
-    """What one write changed: one claim, Node or deleted Pod, or a new Event (name, outcome)."""
+    """What one write changed: one claim, Node, Deployment or Pod, or a new Event (name, outcome)."""
 
     claim: Thing | None = None
     node: Thing | None = None
     event: tuple[str, str] | None = None
     deletes: bool = False
     deleted_pod: Thing | None = None
+    evicted_pods: tuple[Thing, ...] = ()
+    """The Pods whose evictions were requested, even if the graceful drain denies them."""
+    deployment: Thing | None = None
 
 
 Part: TypeAlias = tuple[str, str | None]
@@ -127,7 +121,7 @@ class Hands:
             return ()
         own = tuple(p for p in self.whole("pods") if p.obj["spec"].get("nodeName") == node)
         landed = (LANDED,) if node in self.whole("lived_on") else ()
-        apps = tuple(p for p in self.whole("apps") if p.obj["spec"]["nodeName"] == node)
+        apps = tuple(p for p in self.whole("apps") if p.obj["spec"].get("nodeName") == node)
         jobs = tuple(p for p in self.whole("jobs") if p.obj["spec"]["nodeName"] == node)
         return RESIDENTS.get(node, ()) + landed + own + apps + jobs
 
@@ -144,8 +138,8 @@ class Hands:
         return found.obj if found is not None else None
 
     def get_pod(self, namespace: str, name: str) -> Json | None:
-        found = self.one("pods", name)
-        return found.obj if found is not None and namespace == names.NAMESPACE else None
+        found = self.one("pods" if namespace == names.NAMESPACE else "apps", name)
+        return found.obj if found is not None else None
 
     def list_pods_on(self, node: str) -> list[Json]:
         return [pod.obj for pod in self.residents(node)]
@@ -153,8 +147,14 @@ class Hands:
     def get_one(self, kind: Resource, name: str, namespace: str | None = None) -> Json | None:
         if kind in {DAEMONSETS, JOBS}:
             return None
+        deployment = self.whole("deployment")
+        if kind is DEPLOYMENTS:
+            return deployment.obj if deployment is not None and deployment.name == name else None
+        if kind is DECORATORCONTROLLERS:
+            return None if deployment is None else _OWNERS[kind.plural][name]
         assert kind is REPLICASETS
-        return replica_sets(pod.obj for pod in self.whole("apps")).get(f"{namespace}/{name}")
+        known = replica_sets(pod.obj for pod in self.whole("apps")) | _OWNERS[kind.plural]
+        return known.get(f"{namespace}/{name}")
 
     def list_all(
         self,
@@ -193,10 +193,19 @@ class Hands:
         return made.obj
 
     def evict_pod(self, namespace: str, name: str, *, uid: str, dry_run: bool = False) -> str:
-        raise AssertionError(f"Pod {namespace}/{name} ({uid}) is evicted, with {dry_run=}")
+        found = None if namespace == names.NAMESPACE else self.one("apps", name)
+        if found is None or found.uid != uid:
+            return "the Pod is gone"
+        if not dry_run:
+            earlier = () if self.effect is None else self.effect.evicted_pods
+            self.effect = Effect(evicted_pods=(*earlier, found))
+        return "the graceful drain restarts the Deployment" if is_denied(found) else ""
 
     def patch_deployment(self, namespace: str, name: str, ops: Sequence[Json]) -> Json:
-        raise AssertionError(f"Deployment {namespace}/{name} is patched with {ops}")
+        assert (namespace, name) == ("default", SINGLE)
+        made = self._patched(self.whole("deployment"), ops)
+        self.effect = Effect(deployment=made)
+        return made.obj
 
     def delete_nodeclaim(self, name: str, *, uid: str, resource_version: str) -> None:
         found = self.one("claims", name)
@@ -205,7 +214,7 @@ class Hands:
         meta = found.obj["metadata"]
         if (meta["uid"], meta["resourceVersion"]) != (uid, resource_version):
             raise Conflict("the preconditions don't hold")
-        now = CLOCK[self.whole("phase")]
+        now = time_at(self.whole("phase"), self.whole("seconds"))
         self.effect = Effect(claim=going(found, now), deletes=True)
 
     def delete_pod(self, namespace: str, name: str, *, uid: str) -> None:

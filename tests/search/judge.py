@@ -13,8 +13,9 @@ from typing import Final
 from hooks import names
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS
 from hooks.rotation.model.writes import DeleteRotatedClaim, DeleteUnusedClaim
-from tests.search import safety_judge
-from tests.search.hands import CLOCK, WORKLOADS, Hands
+from tests.search import move_judge, safety_judge
+from tests.search.clock import now_of
+from tests.search.hands import WORKLOADS, Hands
 from tests.search.promises import LANES, LIFE, expect, ready
 from tests.search.state import Flight, Job, State, find
 from tests.search.things import Thing
@@ -29,7 +30,7 @@ FROZEN: Final = "2026-11-30T20:00:00Z"
 
 def is_open(state: State) -> bool:
     """Whether the one maintenance window is open."""
-    return 18 <= datetime.fromisoformat(CLOCK[state.phase]).hour < 22
+    return 18 <= datetime.fromisoformat(now_of(state)).hour < 22
 
 
 def _lane(state: State, name: str | None) -> str:
@@ -74,10 +75,7 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     expect(holds=claim.note(names.STATE) == "draining", promise="S1: deleted without being taken")
     expect(holds=pool.note(names.FREEZE) is None, promise="S1: deleted under a freeze")
     expect(holds=pool.note(lane + names.ABORT) != claim.name, promise="S1: deleted though aborted")
-    if pool.note(lane + names.ROTATION_MODE) == "forceful-fallback":
-        _falls_back(state, job.write, claim)
-    else:
-        _has_successor(state, claim)
+    _may_do_without(state, job.write, claim, lane)
     living = [one for one in state.claims if one.uid in state.ours - {claim.uid}]
     expect(
         holds=sum(not _only_waits(state, one, job.write) for one in living)
@@ -91,11 +89,26 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     return state._replace(ours=state.ours | {claim.uid}, raced=state.raced | raced)
 
 
+def _may_do_without(state: State, write: DeleteRotatedClaim, claim: Thing, lane: str) -> None:
+    """Require that the node's Pods have somewhere to go, unless the policy does not ask for that."""
+    assert state.pool is not None
+    mode = state.pool.note(lane + names.ROTATION_MODE)
+    if mode == "forceful-fallback":
+        _falls_back(state, write, claim)
+    elif mode == "recreate":
+        expect(holds=write.policy.recreate, promise="S1: no successor, without Recreate")
+    elif state.pool.note(lane + names.MOVES_FIRST) or claim.note(names.MOVE):
+        move_judge.deleted(state, claim)
+        _is_usable(state, claim, find(state.nodes, move_judge.record_of(claim)["successor"]))
+    else:
+        _has_successor(state, claim)
+
+
 def _only_waits(state: State, claim: Thing, write: DeleteRotatedClaim) -> bool:
     """Return whether a drain has outlasted the cooldown, and its own lane records it as waiting."""
     assert state.pool is not None
     since = datetime.fromisoformat(claim.obj["metadata"]["deletionTimestamp"])
-    lasted = datetime.fromisoformat(CLOCK[state.phase]) - since
+    lasted = datetime.fromisoformat(now_of(state)) - since
     return (
         _anchors(state, claim)
         and state.pool.note(_lane(state, claim.name) + names.WAITING) is not None
@@ -118,7 +131,7 @@ def _falls_back(state: State, write: DeleteRotatedClaim, claim: Thing) -> None:
     allowed = policy.fallback and not policy.suspend and not policy.dry_run
     expect(holds=allowed, promise="S1: a fallback that its policy doesn't allow")
     created = datetime.fromisoformat(claim.obj["metadata"]["creationTimestamp"])
-    left = created + LIFE - datetime.fromisoformat(CLOCK[state.phase])
+    left = created + LIFE - datetime.fromisoformat(now_of(state))
     expect(holds=left < T_ROT, promise="S1: a needless fallback")
 
 
@@ -128,7 +141,10 @@ def _has_successor(state: State, claim: Thing) -> None:
     assert pod is not None
     running = pod.obj["status"]["phase"] == "Running" and not pod.deleting
     expect(holds=running, promise="S1: the placeholder doesn't run")
-    host = find(state.nodes, pod.obj["spec"]["nodeName"])
+    _is_usable(state, claim, find(state.nodes, pod.obj["spec"]["nodeName"]))
+
+
+def _is_usable(state: State, claim: Thing, host: Thing | None) -> None:
     expect(holds=host is not None, promise="S1: the host is gone")
     assert host is not None
     owner = find(state.claims, host.obj["metadata"]["ownerReferences"][0]["name"])
@@ -289,12 +305,14 @@ def left(state: State) -> list[str]:
     """What of a rotation is still there, apart from what only Karpenter can end."""
     pool = state.pool
     going = pool is None or pool.deleting
-    found = safety_judge.left(state)
+    found = safety_judge.left(state) + move_judge.left(state)
     if pool is not None and not going:
         found += [key for key in pool.notes if key.endswith(ACTIVE_ROTATION_KEYS)]
         found += [pod.name for pod in state.pods if not pod.deleting]
     for host in state.nodes:
         if pool is not None and not going and safety_judge.must_stay_closed(state, pool, host):
+            continue
+        if move_judge.may_stay_protected(state, host):
             continue
         found += [f"Node {host.name}: {mark}" for mark in MARKS if host.note(mark) is not None]
         found += [f"Node {host.name}: label"] if host.labelled else []

@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from hooks.cluster.apply import Applier
 from hooks.cluster.events import EventCache, EventRecorder
@@ -30,9 +30,10 @@ from hooks.rotation.model.writes import Write
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import judge
+from tests.search import judge, move_judge
 from tests.search.around import removed
-from tests.search.hands import CLOCK, Effect, Reads
+from tests.search.clock import now_of
+from tests.search.hands import Effect, Reads
 from tests.search.memo import Memo
 from tests.search.state import (
     ANSWERED,
@@ -43,6 +44,7 @@ from tests.search.state import (
     Groups,
     Job,
     Plan,
+    Results,
     State,
     after,
     find,
@@ -51,8 +53,6 @@ from tests.search.state import (
 )
 from tests.search.things import Thing, noted, thing, with_meta
 from tests.support.live import POD, Json
-
-TIMES: Final = tuple(datetime.fromisoformat(text) for text in CLOCK)
 
 _JOBS: dict[str, Job] = {}
 _PLANS: dict[str, Plan] = {}
@@ -74,7 +74,7 @@ def observation(state: State, request: Groups) -> Observation:
     """What a request of these groups says."""
     assert request.pool is not None
     return observe(
-        TIMES[state.phase],
+        datetime.fromisoformat(now_of(state)),
         request.pool.value,
         policies=(state.policy.value,) if state.policy is not None else (),
         claims=(claim.value for claim in request.claims),
@@ -87,16 +87,26 @@ def observation(state: State, request: Groups) -> Observation:
 def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     """A request arrives, and the hook decides. Unless it ``remembers``, its earlier results have expired."""
     known = state.remembered if remembers else NO_RESULTS
-
-    def decide_first_lane(reader: Reads) -> Decided:
-        obs = replace(observation(state, request), examined=known.examined)
-        return _decided(request, (), lanes_to_sync(obs), SharedLists(), reader)
-
-    found = _BEGUN.recalled((request, state.policy, state.phase, known), state, decide_first_lane)
+    found = _first_lane(state, request, known)
+    move_judge.decided(state, found.jobs)
     if state.remembered != known:
         state = state._replace(remembered=known)
     flight = Flight(WRITING, found.jobs, found.plan, current=request.pool is state.pool)
     return _turn(_remembering(state, found), flight)
+
+
+def begin_forged(state: State, request: Groups, policy: Thing) -> State:
+    """A forged request arrives beside the real ones. Like a pass that has timed out, it only writes."""
+    found = _first_lane(state._replace(policy=policy), request, NO_RESULTS)
+    return state._replace(old=Flight(WRITING, found.jobs, found.plan) if found.jobs else None)
+
+
+def _first_lane(state: State, request: Groups, known: Results) -> Decided:
+    def decide(reader: Reads) -> Decided:
+        obs = replace(observation(state, request), examined=known.examined)
+        return _decided(request, (), lanes_to_sync(obs), SharedLists(), reader)
+
+    return _BEGUN.recalled((request, state.policy, now_of(state), known), state, decide)
 
 
 class Decided(NamedTuple):
@@ -278,13 +288,17 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
     if effect.event is not None:
         state = judge.counted(state, flight, effect.event)
     if effect.claim is not None:
-        state = judge.begun(state, effect.claim)
+        state = move_judge.patched(judge.begun(state, effect.claim), effect.claim)
         state = after(state, claims=put(state.claims, effect.claim))
     if effect.node is not None:
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
+    for pod in effect.evicted_pods:
+        state = move_judge.evicted(state, pod)
+    if effect.deployment is not None:
+        state = state._replace(deployment=effect.deployment)
     if effect.deleted_pod is not None:
-        state = after(state, pods=removed(state.pods, effect.deleted_pod, CLOCK[state.phase]))
+        state = after(state, pods=removed(state.pods, effect.deleted_pod, now_of(state)))
     return state
 
 
@@ -317,7 +331,7 @@ def attach(state: State, flight: Flight) -> State:
     for name, uid in flight.plan.observed:
         there = find(pods, name)
         if name not in flight.listed and there is not None and there.uid == uid:
-            pods = removed(pods, there, CLOCK[state.phase])
+            pods = removed(pods, there, now_of(state))
     for fresh in [each for each in flight.fresh if find(pods, each.name) is None]:
         judge.created(state, flight, fresh)
         pods = put(pods, _with_uid(state, fresh))
@@ -330,5 +344,5 @@ def _with_uid(state: State, pod: Thing) -> Thing:
         if flight is not None:
             known |= {uid for _, uid in flight.plan.observed}
     uid = next(f"pod-{n}" for n in range(1, 9) if f"pod-{n}" not in known)
-    now = CLOCK[state.phase]
+    now = now_of(state)
     return with_meta(pod, uid=uid, creationTimestamp=now)

@@ -13,7 +13,8 @@ from hooks.cluster.lists import SharedLists
 from hooks.sync.deciding import decide_lane
 from tests.search import passes
 from tests.search.around import delete_pool, helpful
-from tests.search.hands import CLOCK, LAST, reads
+from tests.search.clock import CLOCK, LAST, in_next_phase
+from tests.search.hands import reads
 from tests.search.judge import FROZEN, left
 from tests.search.promises import expect
 from tests.search.safety_judge import is_halted, must_stay_closed, synced
@@ -90,12 +91,12 @@ class Rest:
     def _goes_on(self, state: State, *, helped: bool) -> tuple[State, str] | None:
         """What else happens when passes change nothing any more."""
         for move in helpful(state):
-            ends = move.name.endswith("is gone")
+            ends = move.name.endswith(("is gone", "seconds pass"))
             if move.cost == 0 and (helped or ends):
                 return core(move.happens()), move.name
         # Only a world with `apps` has verifications, which need the last phases.
         if state.phase < (len(CLOCK) - 1 if state.apps else LAST + 1):
-            return state._replace(phase=state.phase + 1), "time passes"
+            return in_next_phase(state), "time passes"
         return None
 
 

@@ -11,11 +11,12 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from tests.search.apps import ELSEWHERE, node_of, unready
-from tests.search.hands import CLOCK
+from tests.search.apps import ELSEWHERE, node_of, ready_at, unready
+from tests.search.clock import now_of
 from tests.search.promises import LANES, LIFE, expect, ready
 from tests.search.state import State, find
 from tests.search.things import Thing
+from tests.support.rollouts import restart_of
 from tests.support.workloads import app_of, is_ready
 from tests.support.world import DUE, YOUNG
 
@@ -59,7 +60,9 @@ def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     here = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
     # No workload has more than two Pods, so the drain would leave none of them Ready.
     siblings = (other for pod in here if is_ready(pod.obj) for other in _replicas(state, pod))
-    if down := [pod for pod in siblings if not is_ready(pod.obj)]:
+    # An unready Pod does not hold up its own node, and the second Pod of a restart is a spare one.
+    counted = (pod for pod in siblings if pod not in here and restart_of(pod.obj) is None)
+    if down := [pod for pod in counted if not is_ready(pod.obj)]:
         _may_force(state, datetime.fromisoformat(created) + LIFE, down)
     if _changes_image(claim):
         _waits_for_the_canary(state)
@@ -68,10 +71,10 @@ def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     steady = {
         (lane, pod.name)
         for pod in here
-        if all(is_ready(each.obj) and _ready_at(each) == DUE for each in _replicas(state, pod))
+        if all(is_ready(each.obj) and ready_at(each) == DUE for each in _replicas(state, pod))
     }
     # A Pod that has always been Ready on the old node proves that node's revision.
-    unproven = bool(here) and (_changes_image(claim) or all(_ready_at(pod) != DUE for pod in here))
+    unproven = bool(here) and (_changes_image(claim) or all(ready_at(pod) != DUE for pod in here))
     return state._replace(moved=state.moved | steady, unproven=state.unproven or unproven)
 
 
@@ -81,8 +84,8 @@ def _may_force(state: State, expiry: datetime, down: list[Thing]) -> None:
         holds=expiry < NEXT_WINDOW,
         promise="health: drained a degraded workload before its last chance",
     )
-    now = datetime.fromisoformat(CLOCK[state.phase])
-    since = max(_ready_at(pod) or pod.obj["metadata"]["creationTimestamp"] for pod in down)
+    now = datetime.fromisoformat(now_of(state))
+    since = max(ready_at(pod) or pod.obj["metadata"]["creationTimestamp"] for pod in down)
     lasting = now - datetime.fromisoformat(since) >= timedelta(days=7)
     expect(
         holds=lasting,
@@ -92,9 +95,9 @@ def _may_force(state: State, expiry: datetime, down: list[Thing]) -> None:
 
 def _waits_for_the_canary(state: State) -> None:
     """Require that no earlier drain onto the new image is unfinished, unless that image is proven."""
-    now = datetime.fromisoformat(CLOCK[state.phase])
+    now = datetime.fromisoformat(now_of(state))
     runs_since = [
-        datetime.fromisoformat(_ready_at(pod) or "")
+        datetime.fromisoformat(ready_at(pod) or "")
         for pod in state.apps
         if is_ready(pod.obj) and _is_on_healthy_new_node(state, pod)
     ]
@@ -190,11 +193,6 @@ def _condition(thing: Thing, kind: str) -> dict[str, str]:
     return next((each for each in thing.obj["status"]["conditions"] if each["type"] == kind), {})
 
 
-def _ready_at(pod: Thing) -> str | None:
-    """Return when the Pod last became Ready, or None if it has never been Ready."""
-    return _condition(pod, "Ready").get("lastTransitionTime")
-
-
 def _replicas(state: State, pod: Thing) -> list[Thing]:
     return [other for other in state.apps if app_of(other.obj) == app_of(pod.obj)]
 
@@ -202,7 +200,7 @@ def _replicas(state: State, pod: Thing) -> list[Thing]:
 def _is_recovering(state: State, name: str) -> bool:
     """Return whether an evicted Pod is still on its old node, or its replacement has never been Ready."""
     pod = find(state.apps, name)
-    return pod is not None and _ready_at(pod) in {None, DUE}
+    return pod is not None and ready_at(pod) in {None, DUE}
 
 
 def _changes_image(claim: Thing) -> bool:

@@ -103,6 +103,17 @@ class Groups(NamedTuple):
     pods: tuple[Thing, ...]
 
 
+class MoveFacts(NamedTuple):
+    """What the current move has done, as :mod:`tests.search.move_judge` has seen it."""
+
+    began: str = ""
+    replaced: frozenset[str] = frozenset()
+    """The names of the Pods that the move has evicted. Their replacements have the same names."""
+    sent_back: frozenset[str] = frozenset()
+    is_over: bool = False
+    """Whether the NodeClaim has ever recorded that this move goes back, or has ended."""
+
+
 class State(NamedTuple):
     """Everything that may still make a difference."""
 
@@ -138,6 +149,13 @@ class State(NamedTuple):
     jobs: tuple[Thing, ...] = ()
     """The Pods of Jobs that have not finished."""
     remembered: Results = NO_RESULTS
+    seconds: int = 0
+    """The time since the beginning of the phase."""
+    move: MoveFacts = MoveFacts()
+    deployment: Thing | None = None
+    """The Deployment that the graceful drain protects. Its Pods are among the ``apps``."""
+    has_bad_image: bool = False
+    """Whether new Pods become Ready only on the old node."""
 
     def flying(self, flight: Flight | None) -> State:
         """The same with another pass in flight: what most steps are, and cheaper than ``_replace``."""

@@ -19,10 +19,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.search.apps import node_of
 from tests.search.around import helpful, rules
 from tests.search.beginnings import beginnings
 from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
+from tests.search.move_beginnings import move_beginnings
 from tests.search.promises import Broken
 from tests.search.rest import Rest, whole_pass
 from tests.search.safety_beginnings import SAFETY, safety_beginnings
@@ -38,7 +40,8 @@ DISTURBANCES = {
     "a verification times out": 0, "two lanes, a new image": 0,
     "a Job is running": 1, "a blocker that may end": 1, "a lasting blocker": 1,
     "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
-    "a workload is broken": 1,
+    "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
+    "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -47,6 +50,8 @@ if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
     # These differ little from "the last chance", "a degraded workload" and "a lane awaits recovery".
     DISTURBANCES |= {"a lasting blocker": 0, "a blocker that may end": 0}
     DISTURBANCES |= {"a workload is broken": 0, "a workload is slow": 0}
+    # "A restart is late" stands for the disturbances of a move, and of its return.
+    DISTURBANCES |= {"a move is decided": 0, "a scout is starting": 0, "a scout is late": 0}
 MORE = int(os.environ.get("NODEROTATION_SEARCH", "0"))
 CUSTOMARY = 1_500_000
 MOST = int(os.environ.get("NODEROTATION_SEARCH_STATES", str(CUSTOMARY)))
@@ -88,7 +93,7 @@ def _search(name: str) -> Found:
 
 
 def _every_beginning() -> tuple[Beginning, ...]:
-    return (*beginnings(), *safety_beginnings())
+    return (*beginnings(), *safety_beginnings(), *move_beginnings())
 
 
 def _named(name: str) -> Beginning:
@@ -143,12 +148,23 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("the last chance", ["old"]),
         ("drift", ["old"]),
         ("a Job is running", ["old"]),
+        ("a move is decided", ["old"]),
+        ("a scout is starting", ["old"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
     """When everything helps, each due node of a beginning is rotated."""
     end = _settled(_named(name).state)
     assert end.ours == {uid_of(claim) for claim in rotated}
+
+
+@pytest.mark.parametrize("name", ["a scout is late", "a restart is late"])
+def test_the_promises_of_a_return_are_not_kept_by_doing_nothing(name: str) -> None:
+    end = _settled(_named(name).state)
+    assert {(node_of(pod), pod.value.ready) for pod in end.apps} == {("node-old", True)}
+    assert [claim.name for claim in end.claims] == ["old"]
+    assert end.pool is not None
+    assert [each.node for each in end.pool.value.returns.moves] == ["node-old"]
 
 
 def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded() -> None:
@@ -200,7 +216,7 @@ def test_a_lane_that_waits_for_a_canary_beyond_its_timeout_has_not_failed() -> N
 
 def _settled(state: State) -> State:
     """Return the state after the syncs, Karpenter, the kubelets and one step of the clock are done."""
-    for phase in (0, 1):
+    for phase in range(state.phase, 2):
         before, state = None, state._replace(phase=phase)
         while before != state:
             before, state = state, whole_pass(state)

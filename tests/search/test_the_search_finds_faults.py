@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -20,17 +21,23 @@ from hooks.rotation.checks import guards, hazards, pool_checks, pre_delete
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.writes import ClaimGuard
+from hooks.rotation.move import guard as eviction
+from hooks.rotation.move import pace
+from hooks.rotation.move.progress import Progress
+from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, halt, placeholder, setbacks, waiting
+from hooks.rotation.steps import finish, halt, move, placeholder, returns, setbacks, waiting
 from hooks.rotation.steps.verify import context as verify
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
 from tests.search.explore import Beginning, Search, Trace
 from tests.search.fixture import again, dump
+from tests.search.move_beginnings import move_beginnings
 from tests.search.promises import Broken
 from tests.search.rest import Rest
 from tests.search.safety_beginnings import safety_beginnings
@@ -201,6 +208,103 @@ def test_a_fault_of_workload_safety_is_found(
     assert trace.promise.startswith(promise)
     dump(beginning, trace.steps, trace.promise, tmp_path)
     assert _breaks(beginning, list(trace.steps)).startswith(promise)
+
+
+def _without_record(guard: ClaimGuard, *objects: Any) -> Reason | None:
+    return guards.claim_guard(replace(guard, replaces_move=False), *objects)
+
+
+_ENDING: Any = vars(MovingRotation)["ending"]
+_UNFINISHED_MOVE = vars(guards)["_unfinished_move"]
+_INTERRUPTION = vars(eviction)["_interruption"]
+
+
+def _ending_under_move_first(rotation: MovingRotation) -> object:
+    return _ENDING.__get__(rotation, MovingRotation) if rotation.policy.move_first else None
+
+
+def _only_with_a_record(reader: Any, write: Any, claim: Claim) -> Reason | None:
+    return None if claim.move is None else _UNFINISHED_MOVE(reader, write, claim)
+
+
+MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]] = {
+    "move: evicted without a persisted decision": (
+        "a move is decided",
+        1,
+        ((apply, "eviction_guard", lambda write, pool, _: _INTERRUPTION(write, pool)),),
+    ),
+    "move: evicted under a freeze": ("a move is decided", 1, ((eviction, "_interruption", _none),)),
+    "move: evicted under another strategy": (
+        "a move is decided",
+        1,
+        ((MovingRotation, "ending", property(_ending_under_move_first)),),
+    ),
+    "move: two Pods of a workload are missing": (
+        "a move is decided",
+        0,
+        ((pace, "_spare_pods", lambda _: 2),),
+    ),
+    "move: a second Pod left before the scout was Ready": (
+        "a scout is starting",
+        0,
+        ((pace, "is_scouting", _none),),
+    ),
+    "move: evicted a Pod off another node that has not failed": (
+        "a scout is starting",
+        1,
+        ((apply, "may_evict", _yes),),
+    ),
+    "move: sent a Pod back before the return was persisted": (
+        "a scout is late",
+        0,
+        ((eviction, "is_return_recorded", _yes), (move, "is_return_recorded", _yes)),
+    ),
+    "move: deleted without a record of the move": (
+        "a move is decided",
+        1,
+        ((guards, "_unfinished_move", _only_with_a_record),),
+    ),
+    "move: deleted while a replacement is missing": (
+        "a move is decided",
+        0,
+        (
+            (Progress, "is_done", property(lambda each: not each.to_move)),
+            (guards, "read_progress", _no_hazards),
+        ),
+    ),
+    "move: an old record has replaced a return or an end": (
+        "a restart is late",
+        1,
+        ((apply, "claim_guard", _without_record),),
+    ),
+    "L1: left at rest: graceful-drain": (
+        "a restart is late",
+        0,
+        ((apply, "find_restarts", _no_hazards),),
+    ),
+    "L1: left at rest: Node node-new": (
+        "a scout is starting",
+        0,
+        ((returns, "_keeps_closed", _yes),),
+    ),
+}
+"""For each promise of a move, a beginning, the disturbances and the faults with which it must break."""
+
+
+@pytest.mark.parametrize("promise", MOVE_MUTANTS)
+def test_a_fault_of_a_move_is_found(
+    promise: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    beginning_name, disturbances, changes = MOVE_MUTANTS[promise]
+    beginning = next(each for each in move_beginnings() if each.name == beginning_name)
+    # The real syncs have led up to the beginning, and what they did must not be recalled.
+    passes.forget()
+    for where, name, instead in changes:
+        monkeypatch.setattr(where, name, instead)
+    trace = Search(beginning, disturbances, most=2 * SOON).run().broken
+    assert trace is not None
+    assert trace.promise.startswith(promise)
+    dump(beginning, trace.steps, trace.promise, tmp_path)
 
 
 def _breaks(beginning: Beginning, steps: list[str]) -> str:

@@ -14,10 +14,11 @@ from functools import cache
 from typing import Any, Final, Self
 
 from hooks import names
+from hooks.protocol.apps import parse_deployment
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
-from tests.support.live import CLAIM, NODE, POD, POOL, Json
+from tests.support.live import CLAIM, DEPLOYMENT, NODE, POD, POOL, Json
 from tests.support.metamodel import POLICY
 
 READ: Final[Mapping[str, Callable[[Any], Any]]] = {
@@ -26,6 +27,7 @@ READ: Final[Mapping[str, Callable[[Any], Any]]] = {
     NODE: parse_node,
     POD: parse_pod,
     POLICY: parse_policy,
+    DEPLOYMENT: parse_deployment,
 }
 
 

@@ -242,7 +242,8 @@ def claim_guard(
         return Reason.CLAIM_GONE
     if claim.deleting is not guard.deleting:
         return Reason.CLAIM_DELETING
-    if (claim.state, claim.started_at) != (guard.state, guard.started_at):
+    has_other_move = guard.replaces_move and claim.move != guard.move
+    if (claim.state, claim.started_at) != (guard.state, guard.started_at) or has_other_move:
         return Reason.STATE_CHANGED
     return None
 

@@ -8,10 +8,11 @@ further writes, unless the write was a :class:`DeleteUnusedClaim`.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple, TypeAlias
 
+from hooks import names
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
@@ -38,6 +39,10 @@ class ClaimGuard:
     state: ClaimState | Malformed | None
     started_at: ParsedTime
     deleting: bool
+    # A patch that replaces the record of a move also needs the record to be unchanged. Otherwise a sync that
+    # has timed out could overwrite a later sync's decision to go back or to stop.
+    replaces_move: bool = False
+    move: MoveState | Malformed | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +65,8 @@ class PatchClaim:
         in the API server, or if the NodeClaim's deletion has since begun.
         """
         guard = ClaimGuard(pool.name, anchored, claim.state, claim.started_at, claim.deleting)
+        if names.MOVE in changes:
+            guard = replace(guard, replaces_move=True, move=claim.move)
         return cls(claim.name, claim.uid, tuple(changes.items()), guard)
 
 

@@ -360,6 +360,8 @@ STRAY = replace(TAKEN, anchored=False)
     (TAKEN, POOL, replace(OLD, state=ClaimState.PENDING), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, state=Malformed("x")), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, started_at=None), Reason.STATE_CHANGED),
+    (TAKEN, POOL, replace(OLD, move=Malformed("x")), None),
+    (replace(TAKEN, replaces_move=True), POOL, replace(OLD, move=Malformed("x")), Reason.STATE_CHANGED),
     (TAKEN, POOL, replace(OLD, retry_count=3, surge_claim=None), None),
     (replace(TAKEN, deleting=True), POOL, replace(OLD, deleting_since=NOW), None),
     (replace(TAKEN, started_at=Malformed("x")), POOL, replace(OLD, started_at=Malformed("x")),

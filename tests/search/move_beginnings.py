@@ -1,0 +1,91 @@
+"""Where the searches about the MoveFirst strategy start. The real syncs lead up to each beginning."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Final
+
+from hooks import names
+from tests.search.around import Rules, helpful, rules
+from tests.search.beginnings import state_of
+from tests.search.clock import in_next_phase
+from tests.search.explore import Beginning
+from tests.search.rest import core, whole_pass
+from tests.search.state import State, find
+from tests.search.things import thing
+from tests.support import scene
+from tests.support.live import DEPLOYMENT, Json
+from tests.support.rollouts import SINGLE, only_pod
+from tests.support.workloads import app_of, give_old_image, replica, sibling
+from tests.support.world import template
+
+SAFETY: Final = {"recoveryTimeout": "4m", "canarySoak": "5m"}
+"""With these times, the next phase of the clock makes a replacement late, and ends a soak."""
+LONGEST: Final = 20
+"""The most steps that may lead up to a beginning."""
+
+
+def _rules(strategy: str) -> Rules:
+    def with_strategy(name: str) -> Rules:
+        return rules(safety=SAFETY, cooldownAfter="0s", strategy=name)
+
+    others = (name for name in ("MoveFirst", "Surge", "Recreate") if name != strategy)
+    return with_strategy(strategy)._replace(
+        other_strategies=tuple(with_strategy(name).normal for name in others)
+    )
+
+
+def _successor_is_up(policies: Rules, *pods: Json, has_new_image: bool = False) -> State:
+    """Return a state with only the NodeClaim ``old``, which runs these Pods, and its successor."""
+    world = scene.running()
+    scene.drop(world.claims, "young")
+    scene.drop(world.nodes, "node-young")
+    world.pods += pods
+    if has_new_image:
+        give_old_image(scene.named(world.claims, "old"))
+    state = state_of(world, policies.normal)
+    if any(app_of(pod) == SINGLE for pod in pods):
+        return state._replace(deployment=thing(DEPLOYMENT, template("deployment")))
+    return state
+
+
+def _until(state: State, is_reached: Callable[[State], bool]) -> State:
+    """Return the first state that fits, as the syncs and the surroundings go on undisturbed."""
+    for _ in range(LONGEST):
+        if is_reached(state):
+            return state
+        synced = whole_pass(state)
+        state = synced if synced != state else core(next(helpful(state)).happens())
+    raise AssertionError("The syncs do not lead to the beginning.")
+
+
+def _is_decided(state: State) -> bool:
+    return state.pool is not None and state.pool.note(names.ACTIVE_ROTATION_STATE) is not None
+
+
+def _successor_is_closed(state: State) -> bool:
+    successor = find(state.nodes, "node-new")
+    return successor is not None and successor.note(names.CLOSED_FOR) is not None
+
+
+def _with_late_scout(policies: Rules, *pods: Json) -> State:
+    """Return a state in which the scout has had its time, and in which no Pod starts on a new node."""
+    state = _successor_is_up(policies, *pods, has_new_image=True)
+    return in_next_phase(_until(state._replace(has_bad_image=True), _successor_is_closed))
+
+
+@cache
+def move_beginnings() -> tuple[Beginning, ...]:
+    """Return all beginnings about moves."""
+    move_first, surge = _rules("MoveFirst"), _rules("Surge")
+    cart, mail = replica("cart", "old"), replica("mail", "old")
+    replicas = _successor_is_up(move_first, cart, sibling(replica("cart", "old")))
+    scouts = _successor_is_up(move_first, cart, mail, has_new_image=True)
+    return (
+        Beginning("a move is decided", _until(replicas, _is_decided), move_first),
+        Beginning("a scout is starting", _until(scouts, _successor_is_closed), move_first),
+        Beginning("a scout is late", _with_late_scout(move_first, cart, mail), move_first),
+        Beginning("a restart is late", _with_late_scout(move_first, only_pod("old")), move_first),
+        Beginning("a surge is decided", _until(_successor_is_up(surge, cart), _is_decided), surge),
+    )
