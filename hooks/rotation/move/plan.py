@@ -19,12 +19,18 @@ from hooks.rotation.state.workloads import workload_key
 
 
 def plan_workloads(
-    reader: Reader, pods: Sequence[Pod], patience: timedelta, failed: Container[str], now: datetime
+    reader: Reader,
+    pods: Sequence[Pod],
+    patience: timedelta,
+    failed: Container[str],
+    now: datetime,
+    *,
+    can_retry: bool = False,
 ) -> tuple[MovingWorkload, ...]:
     """Return a record for each workload of ``pods``, which are the Pods to move.
 
     ``patience`` is the policy's ``recoveryTimeout``. ``failed`` has the keys of the workloads that have
-    failed in an earlier move.
+    failed in an earlier move. A workload that cannot be read is left out, unless ``can_retry`` is set.
     """
     planned: list[MovingWorkload] = []
     seen: set[str] = set()
@@ -35,9 +41,9 @@ def plan_workloads(
         try:
             (workload,) = read_workloads(reader, (pod,))
             members = read_members(reader, workload, (pod.node_name,))
-        except ReadTimeoutError:
-            raise
-        except ReadError:
+        except ReadError as error:
+            if can_retry or isinstance(error, ReadTimeoutError):
+                raise
             # The replacement could not be watched. The error blocks the drain too, until the last chance.
             continue
         keys = {member.key for member in members.pods}

@@ -45,6 +45,8 @@ from hooks.rotation.steps.protect import protect, protect_successor
 
 _USUAL_START_TIME: Final = timedelta(minutes=1)
 """How long after the beginning of a wait the Pods are read often."""
+_RETRY_TIME: Final = timedelta(minutes=5)
+"""How long a failed read delays a move. One lost connection must not cost a workload its way back."""
 _MAX_REFUSALS: Final = 3
 """How many siblings of a refused Pod one sync tries."""
 
@@ -55,7 +57,10 @@ def begin_move(rotation: GovernedRotation) -> Decision:
     now = rotation.now
     failed = {key for pool in reader.pools() for r in pool.returns.moves for key in r.workloads}
     patience = rotation.policy.safety.recovery_timeout
-    workloads = plan_workloads(reader, rotation.pods_to_move, patience, failed, now)
+    decided = rotation.lane.draining_at
+    can_retry = isinstance(decided, datetime) and now - decided < _RETRY_TIME
+    pods = rotation.pods_to_move
+    workloads = plan_workloads(reader, pods, patience, failed, now, can_retry=can_retry)
     verification = rotation.lane.moving
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)

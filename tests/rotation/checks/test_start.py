@@ -27,6 +27,7 @@ from hooks.rotation.checks.start import (
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
@@ -73,6 +74,11 @@ def _lane(number: int = 1, **changes: Any) -> Change:
     return lambda obs: replace(obs, pool=with_lane(obs.pool, number, **changes))
 
 
+def _with_two_returns(obs: Observation) -> Observation:
+    returns = Returns((Return("a", "node-a", NOW - HOUR), Return("b", "node-b", NOW - HOUR / 2)))
+    return _policy(move_first=True)(_pool(returns=returns)(obs))
+
+
 SHUT: list[tuple[Reason, Change]] = [
     (Reason.FATAL_FINDING, _policy(chances=0)),
     (Reason.SUSPENDED, lambda obs: replace(obs, settings=SUSPENDED)),
@@ -87,6 +93,7 @@ SHUT: list[tuple[Reason, Change]] = [
     (Reason.AWAITING_REPLACEMENT, _lane(verifying=MOVE)),
     (Reason.AWAITING_CANARY, _lane(2, verifying=CANARY)),
     (Reason.FAILURE_PAUSE, _pool(last_failure_at=NOW - timedelta(minutes=1))),
+    (Reason.REPEATED_RETURNS, _with_two_returns),
     (Reason.NODE_POOL_NOT_READY, _pool(not_ready="NodeClass is not ready")),
     (Reason.DRY_RUN, _policy(dry_run=True)),
 ]

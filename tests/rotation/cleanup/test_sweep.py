@@ -138,6 +138,9 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "last-chance",
             "for-drift",
             "has-primary",
+            "moves-first",
+            "move-check",
+            "returns",
             "successor-size",
             "verifying",
             "last-verified",
@@ -169,6 +172,8 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "spread-relaxed",
             "pre-pull",
             "surge-claim",
+            "move",
+            "round-divisor",
             "due",
         )
     }
