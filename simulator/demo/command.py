@@ -76,8 +76,8 @@ def command(
     """Watch noderotation rotate a simulated NodePool, in about a minute.
 
     The demo needs no cluster and does not touch yours. You see noderotation rotate twelve nodes despite
-    simulated failures, and then stop when a node image is broken. The demo ends with a comparison to
-    Karpenter without noderotation.
+    simulated failures, stop when a node image is broken, and then bring back a Pod that has tried that
+    image. The demo ends with a comparison to Karpenter without noderotation.
 
     At the end, the demo checks that noderotation followed its safety rules in the simulation, for
     example that rotations started only in maintenance windows. The exit status is 0 if all checks

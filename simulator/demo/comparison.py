@@ -17,7 +17,6 @@ from simulator.verdict.queries import World, is_leaving, is_ready, label
 
 _INSTALLED: Final = (schedule.INSTALLED - schedule.BEGIN).total_seconds()
 _FILLS_A_NODE: Final = frozenset(workload.name for workload in manifests.WORKLOADS)
-_APPS: Final = _FILLS_A_NODE | {manifests.SINGLETON.name}
 
 
 @dataclass(slots=True)
@@ -90,8 +89,8 @@ def _measure_replacement(moments: Iterator[Moment], figures: Figures) -> None:
         figures.unscheduled_pod_seconds += unscheduled * (change.at - since)
         figures.single_replica_down_seconds += down * (change.at - since)
         since = change.at
-        unscheduled = sum(not pod["spec"].get("nodeName") for pod in _pods(world))
-        down = sum(lacking for wanted, lacking in _workloads(world) if wanted == 1)
+        unscheduled = sum(not pod["spec"].get("nodeName") for pod in shop_pods(world))
+        down = sum(lacking for wanted, lacking in shop_workloads(world) if wanted == 1)
         if change.kind != "NodeClaim" or change.name in created:
             continue
         if change.type == "ADDED":
@@ -108,7 +107,7 @@ def _measure_replacement(moments: Iterator[Moment], figures: Figures) -> None:
 def _measure_bad_image(moments: Iterator[Moment], figures: Figures) -> None:
     for moment in moments:
         figures.bad_image_drains += _starts_a_drain(moment)
-        unavailable = sum(lacking for _, lacking in _workloads(moment.world))
+        unavailable = sum(lacking for _, lacking in shop_workloads(moment.world))
         figures.bad_image_unavailable_pods = max(figures.bad_image_unavailable_pods, unavailable)
 
 
@@ -127,7 +126,9 @@ def _is_in_a_window(change: Change) -> bool:
 def _has_replacement(world: World, claim: Object) -> bool:
     """Return whether a Ready node in the NodeClaim's zone is free to take the NodeClaim's Pods."""
     full = {
-        pod["spec"].get("nodeName") for pod in _pods(world) if label(pod, "app") in _FILLS_A_NODE
+        pod["spec"].get("nodeName")
+        for pod in shop_pods(world)
+        if label(pod, "app") in _FILLS_A_NODE
     }
     return any(
         is_ready(node)
@@ -138,15 +139,15 @@ def _has_replacement(world: World, claim: Object) -> bool:
     )
 
 
-def _pods(world: World) -> list[Object]:
+def shop_pods(world: World) -> list[Object]:
     """Return the shop's Pods, without DaemonSet Pods and Pods that are being deleted."""
     pods = world["Pod"].values()
-    return [pod for pod in pods if label(pod, "app") in _APPS and not is_leaving(pod)]
+    return [pod for pod in pods if label(pod, "app") in manifests.APPS and not is_leaving(pod)]
 
 
-def _workloads(world: World) -> Iterator[tuple[int, int]]:
+def shop_workloads(world: World) -> Iterator[tuple[int, int]]:
     """Yield for each workload how many Pods it wants, and how many Ready Pods it lacks."""
-    ready = [label(pod, "app") for pod in _pods(world) if is_ready(pod)]
+    ready = [label(pod, "app") for pod in shop_pods(world) if is_ready(pod)]
     for (_, name), workload in (world["Deployment"] | world["StatefulSet"]).items():
         wanted = workload["spec"]["replicas"]
         yield wanted, max(0, wanted - ready.count(name))

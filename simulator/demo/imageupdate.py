@@ -23,12 +23,14 @@ if TYPE_CHECKING:
 class ImageUpdate:
     """The administrator's actions. ``say`` receives a sentence for each."""
 
-    def __init__(self, store: ObjectStore, later: Later, say: Callable[[str], None]) -> None:
+    def __init__(
+        self, store: ObjectStore, later: Later, say: Callable[[str], None], images: NodeImages
+    ) -> None:
         """Create the scenario. Nothing happens until :meth:`begin` is called."""
         self._store = store
         self._later = later
         self._say = say
-        self._images = NodeImages(store, later)
+        self._images = images
 
     def begin(self) -> None:
         """Schedule the update and the rollback."""
@@ -46,12 +48,9 @@ class ImageUpdate:
         return not (busy or self._images.bad_instances()) or now >= schedule.IMAGE_WINDOW.end
 
     def _update(self) -> None:
-        window = schedule.IMAGE_WINDOW
-        hours = {"timezone": "UTC", "start": f"{window.start:%H:%M}", "end": window.closes}
-
         def allow(policy: Obj) -> None:
             policy["spec"]["rotateDrifted"] = True
-            policy["spec"]["maintenanceWindows"].append({**hours, "days": [f"{window.start:%a}"]})
+            policy["spec"]["maintenanceWindows"].append(manifests.window(schedule.IMAGE_WINDOW))
 
         self._say(
             "An administrator adds this window and sets rotateDrifted in the policy, to roll "

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import Obj
-from simulator.demo.schedule import HOURS, LIFETIME
+from simulator.demo.schedule import HOURS, LIFETIME, Window
 
 POOL: Final = "shop"
 NAMESPACE: Final = "shop"
@@ -38,6 +38,7 @@ WORKLOADS: Final = (
 SINGLETON: Final = Workload("till", "Deployment", ZONES[0], {"maxUnavailable": 1})
 """The single-replica Deployment, whose Pod shares a node. Its PDB always allows the eviction, so only the
 graceful drain keeps the Pod until a second Pod is Ready."""
+APPS: Final = frozenset(workload.name for workload in (*WORKLOADS, SINGLETON))
 WARMING_UP: Final = timedelta(seconds=20)
 """From the start of the singleton's Pod until it is Ready."""
 REQUESTS: Final = {"cpu": "2500m", "memory": "1Gi"}
@@ -164,6 +165,12 @@ def policy() -> Obj:
             },
         },
     }
+
+
+def window(once: Window) -> Obj:
+    """Return an entry of ``maintenanceWindows`` that opens at the window's time, on its day of the week."""
+    hours = {"timezone": "UTC", "start": f"{once.start:%H:%M}", "end": once.closes}
+    return {**hours, "days": [f"{once.start:%a}"]}
 
 
 def _workload(

@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
 from simulator.demo import schedule
+from simulator.demo.progress import AWAITING_CANARY
 
 if TYPE_CHECKING:
     from simulator.demo.progress import Progress
@@ -19,6 +20,10 @@ if TYPE_CHECKING:
 UNDER_WAY: Final = 0.5 / 60
 IMAGE_UPDATE: Final = 0.3 / 60
 """The speed of the demo's second part. It leaves some seconds in which to read why the NodePool halts."""
+VERIFYING: Final = 0.1 / 60
+"""The speed at which the second part waits for the canary's Pods, during which nothing is to be seen."""
+MOVE: Final = 0.6 / 60
+"""The speed of the third part's rotation, which lasts only a few minutes."""
 OPEN: Final = 0.03 / 60
 CLOSED: Final = 0.01 / 60
 BEFORE: Final = 1.0 / 1_700_000
@@ -27,7 +32,7 @@ installation."""
 READING: Final = 1.0 / 110
 """The pause, in real seconds, for each character of an announcement. The text stays on screen afterwards."""
 MOST_PAUSES: Final = 40
-"""The number of announcements after which the demo no longer pauses. A correct run has about 25."""
+"""The number of announcements after which the demo no longer pauses. A correct run has about 30."""
 PATIENCE: Final = 45.0
 """Real seconds after which rotations are no longer slowed down. Otherwise a rotation that never ends would
 take many minutes."""
@@ -77,8 +82,11 @@ class Pacer:
     def _speed(self) -> float:
         if self._progress.now < schedule.INSTALLED:
             return BEFORE
-        if self._progress.open_window == schedule.IMAGE_WINDOW and self._progress.activity:
-            return IMAGE_UPDATE
+        activity = self._progress.activity
+        if self._progress.open_window == schedule.IMAGE_WINDOW and activity:
+            return VERIFYING if activity == AWAITING_CANARY else IMAGE_UPDATE
+        if schedule.MOVE_WINDOW.start <= self._progress.now < schedule.MOVE_ROLLBACK and activity:
+            return MOVE
         if self._taken > PATIENCE:
             return CLOSED
         if self._progress.under_way:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Final
 
 from hooks import names
 from simulator.demo.rows import UNDER_WAY, Row, State
@@ -32,6 +33,8 @@ from simulator.verdict.queries import (
 )
 from simulator.verdict.singletons import SERVICE_NAME, ready_endpoints
 from simulator.verdict.times import parse_time
+
+AWAITING_CANARY: Final = "Waiting for the moved Pods to become Ready"
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,7 +207,7 @@ def _activity(pool: Object) -> str:
         return "Rotations are HALTED"
     if claim := annotation(pool, names.ACTIVE_ROTATION):
         return f"Rotating node {claim}"
-    return "Waiting for the moved Pods to become Ready" if is_verifying_canary(pool, 1) else ""
+    return AWAITING_CANARY if is_verifying_canary(pool, 1) else ""
 
 
 def _blocker(world: World, node: str) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 from hooks.rotation.model.durations import format_timestamp
 from simulator.demo.comparison import Comparison
 from simulator.demo.imageverdict import ImageOutcome
+from simulator.demo.moveverdict import MoveOutcome
 from simulator.demo.schedule import Window
 from simulator.verdict.calls import SYNC_ERROR
 from simulator.verdict.checks import Verdict
@@ -61,6 +62,8 @@ class Report:
     first_failure: str = ""
     image: ImageOutcome | None = None
     """The outcome of the demo's second part, or None if the first part failed."""
+    move: MoveOutcome | None = None
+    """The outcome of the demo's third part, or None if an earlier part failed."""
     comparison: Comparison | None = None
     """The comparison with Karpenter alone, or None if the verdict is a fail."""
 
@@ -77,6 +80,7 @@ class Report:
             "failedSyncs": self.failed_syncs,
             "rotations": [rotation.as_json() for rotation in self.rotations],
             "badImage": None if self.image is None else self.image.as_json(),
+            "moveFirst": None if self.move is None else self.move.as_json(),
             "comparison": None if self.comparison is None else self.comparison.as_json(),
         }
 

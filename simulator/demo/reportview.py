@@ -33,6 +33,9 @@ PASSED: Final = (
 IMAGE_STOPPED: Final = (
     "noderotation then halted the bad image after one node, and resumed after the rollback."
 )
+POD_RETURNED: Final = (
+    "With the strategy MoveFirst, one Pod tried that image and came back, and no service went down."
+)
 HOW_COMPARED: Final = (
     "Both runs simulate the same NodePool, workloads and seed. noderotation ran with its optional "
     "graceful drain. With Karpenter alone, the nodes expired, and the bad image was the only injected "
@@ -125,7 +128,11 @@ def _span(span: timedelta | None) -> str:
 def _verdict(end: Report, width: int) -> list[str]:
     if end.verdict.is_pass:
         passed = PASSED.format("1 node" if end.replaced == 1 else f"{end.replaced} nodes")
-        return wrapped(passed if end.image is None else f"{passed} {IMAGE_STOPPED}", width)
+        if end.image is not None:
+            passed += f" {IMAGE_STOPPED}"
+        if end.move is not None:
+            passed += f" {POD_RETURNED}"
+        return wrapped(passed, width)
     count = len(end.verdict.violations)
     found = "1 violation" if count == 1 else f"{count} violations"
     lines = wrapped(f"FAIL: The demo found {found} of noderotation's guarantees.", width)

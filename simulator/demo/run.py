@@ -24,6 +24,9 @@ from simulator.demo.comparison import Comparison, measure
 from simulator.demo.imageupdate import ImageUpdate
 from simulator.demo.imageverdict import image_outcome, judge_image_update
 from simulator.demo.installation import SERVICE, installation
+from simulator.demo.movescene import MoveScene
+from simulator.demo.moveverdict import judge_move, move_outcome
+from simulator.demo.nodeimages import NodeImages
 from simulator.demo.pace import Pacer
 from simulator.demo.progress import Progress
 from simulator.demo.report import Report, report
@@ -61,6 +64,10 @@ WATCH_ROTATIONS: Final = (
 WATCH_IMAGE: Final = (
     "Now watch a bad node image being rolled out: noderotation should halt after one node, and "
     "resume when the image is rolled back."
+)
+WATCH_MOVE: Final = (
+    "Now watch the same image with the strategy MoveFirst: one Pod should try the new node and come "
+    "back, and no service should go down."
 )
 WATCH_BASELINE: Final = "The demo now runs the same NodePool with Karpenter alone, for comparison."
 
@@ -102,23 +109,38 @@ class Demo:
                 self._watch(WATCH_ROTATIONS)
                 self._go_on(self._is_over)
                 verdict = judge(self.history, manifests.POOL, self.marks, also=PROMISED)
-                image = None
+                images = NodeImages(cluster.store, cluster.at)
+                image = move = None
                 # The second part needs a NodePool whose nodes have all been rotated.
                 if verdict.is_pass:
-                    case = self._update_image()
+                    case = self._update_image(images)
                     image = image_outcome(case)
                     verdict = replace(verdict, violations=tuple(judge_image_update(case)))
+                if verdict.is_pass:
+                    case = self._move_first(images)
+                    move = move_outcome(case)
+                    verdict = replace(verdict, violations=tuple(judge_move(case)))
                 comparison = self._compare() if verdict.is_pass else None
         end = report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
-        return Outcome(replace(end, image=image, comparison=comparison), self.history, self.marks)
+        end = replace(end, image=image, move=move, comparison=comparison)
+        return Outcome(end, self.history, self.marks)
 
-    def _update_image(self) -> Case:
+    def _update_image(self, images: NodeImages) -> Case:
         """Run the second part of the demo, and return the history of both parts."""
-        update = ImageUpdate(self._cluster.store, self._cluster.at, self._say)
+        update = ImageUpdate(self._cluster.store, self._cluster.at, self._say, images)
         update.begin()
         self._watch(WATCH_IMAGE)
         self._progress.windows += (schedule.IMAGE_WINDOW,)
         self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
+        return Case(self.history, manifests.POOL, self.marks)
+
+    def _move_first(self, images: NodeImages) -> Case:
+        """Run the third part of the demo, and return the history of all parts."""
+        scene = MoveScene(self._cluster.store, self._cluster.at, self._say, images)
+        scene.begin()
+        self._watch(WATCH_MOVE)
+        self._progress.windows += (schedule.MOVE_WINDOW,)
+        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or scene.is_over())
         return Case(self.history, manifests.POOL, self.marks)
 
     def _compare(self) -> Comparison | None:

@@ -9,6 +9,9 @@ from datetime import datetime, timedelta
 
 from hooks import names
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.nodes import ClaimState
+from hooks.rotation.model.reasons import Reason
+from simulator.demo.comparison import shop_pods
 from simulator.demo.manifests import BAD_IMAGE
 from simulator.demo.rows import Row
 from simulator.verdict.calls import SYNC_ERROR
@@ -33,7 +36,7 @@ from simulator.verdict.spares import is_spare
 from simulator.verdict.times import SLACK
 
 _SECOND = timedelta(seconds=1)
-_QUOTED_EVENTS = frozenset({names.ROTATION_HALTED, names.ROTATION_RESUMED})
+_QUOTED_EVENTS = frozenset({names.ROTATION_HALTED, names.ROTATION_RESUMED, Reason.MOVE_RETURNED})
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +104,8 @@ def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
             "Other nodes wait until the moved Pods are Ready."
         )
     decided = lane_key(lane, names.ACTIVE_ROTATION_STATE)
-    if now == then and annotation(before, decided) and not annotation(pool, decided):
+    is_withdrawn = annotation(before, decided) and not annotation(pool, decided)
+    if now == then and is_withdrawn and not annotation(before, lane_key(lane, names.MOVES_FIRST)):
         yield (
             f"noderotation postpones the drain of node {now}, because the capacity on the "
             "successor node is no longer certain."
@@ -124,6 +128,8 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
             else f", {format_human_duration(took // _SECOND * _SECOND)} after its rotation started"
         )
         yield f"Node {name} is gone{after}."
+    elif _is_moving(claim) and not _is_moving(moment.before):
+        yield f"The successor is Ready. noderotation moves one Pod there, and keeps node {name}."
     elif is_leaving(claim) and not is_leaving(moment.before):
         if is_recreated(moment.world, known.pool, name):
             yield (
@@ -137,12 +143,24 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
                 if missing
                 else f"The successor is Ready, so Karpenter now drains node {name}."
             )
-        elif is_spare(moment, known.pool):
+        elif is_spare(moment, known.pool) or _is_left_by_a_move(moment):
             yield f"The spare node {name} is deleted, because it is empty."
         elif _has_expired(claim, known.now):
             yield f"Node {name} expires, because it was not rotated in time."
         else:
             yield f"Node {name} is deleted outside of a rotation."
+
+
+def _is_moving(claim: Object | None) -> bool:
+    return annotation(claim, names.STATE) == ClaimState.MOVING
+
+
+def _is_left_by_a_move(moment: Moment) -> bool:
+    """Return whether the NodeClaim is the successor of a move, and runs none of the shop's Pods."""
+    claims = moment.world["NodeClaim"].values()
+    successors = {annotation(claim, names.SURGE_CLAIM) for claim in claims if _is_moving(claim)}
+    used = {pod["spec"].get("nodeName") for pod in shop_pods(moment.world)}
+    return moment.change.name in successors and node_of(moment.change.object) not in used
 
 
 def _has_expired(claim: Object, now: datetime) -> bool:
@@ -157,6 +175,8 @@ def _of_node(moment: Moment, known: Known) -> Iterator[str]:
     ours = annotation(node, names.CORDONED)
     if ours is not None and annotation(moment.before, names.CORDONED) is None:
         yield f"noderotation cordons node {claim_of(moment.world, name)}."
+    if ours is None and annotation(moment.before, names.CORDONED) is not None:
+        yield f"noderotation uncordons node {claim_of(moment.world, name)}."
     of_pool = label(node, names.NODEPOOL_LABEL) == known.pool
     is_new = name not in {row.node for row in known.rows.values()}
     if of_pool and is_new and is_ready(node) and not _was_ready(moment.before):

@@ -51,6 +51,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}drift-probe",
         f"{PREFIX}registered-since",
         f"{PREFIX}ahead-until",
+        f"{PREFIX}move-check",
     }
 )
 """The annotations that outlast a rotation: those that a user wrote, and those that later checks need.

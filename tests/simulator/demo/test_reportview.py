@@ -118,6 +118,7 @@ def test_the_report_as_json() -> None:
         "violations": ["one_at_a_time: a and b are being deleted at once", "x: y"],
         "failedSyncs": 0,
         "badImage": None,
+        "moveFirst": None,
         "comparison": None,
         "rotations": [
             {

@@ -24,14 +24,16 @@ from simulator.demo.imageverdict import (
     judge_image_update,
     rollback_recovers,
 )
+from simulator.demo.moveverdict import judge_move, one_pod_came_back
 from simulator.demo.progress import Progress
-from simulator.demo.reportview import IMAGE_STOPPED
+from simulator.demo.reportview import IMAGE_STOPPED, POD_RETURNED
 from simulator.demo.run import (
     MOST_UNANSWERED,
     PROMISED,
     TIMED_OUT,
     UNTOLD,
     WATCH_IMAGE,
+    WATCH_MOVE,
     WATCH_ROTATIONS,
     Demo,
 )
@@ -90,7 +92,8 @@ def test_only_what_operators_marked_would_be_held_against_it(data: Ran) -> None:
 def test_the_file_alone_is_enough_for_a_verdict(data: Ran) -> None:
     changes, marks = read_record(data.history)
     assert judge(before_the_update(changes), manifests.POOL, marks, also=PROMISED).is_pass
-    assert judge_image_update(Case(changes, manifests.POOL, marks)) == []
+    assert judge_image_update(Case(first_two_parts(data), manifests.POOL, marks)) == []
+    assert judge_move(Case(changes, manifests.POOL, marks)) == []
 
 
 def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
@@ -117,6 +120,12 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
     assert sorted(steps, key=shown.index) == steps
 
 
+def first_two_parts(ran: Ran) -> list[Change]:
+    """Return the history before the image arrives again."""
+    third_part = (schedule.MOVE_WINDOW.start - schedule.BEGIN).total_seconds()
+    return [one for one in ran.changes if one.at < third_part]
+
+
 def image_violations(changes: Sequence[Change]) -> list[str]:
     """Return what the checks of the second part find in a history."""
     case = Case(changes, manifests.POOL)
@@ -124,7 +133,7 @@ def image_violations(changes: Sequence[Change]) -> list[str]:
 
 
 def test_a_second_drain_onto_the_bad_image_fails_the_verdict(data: Ran) -> None:
-    changes = data.changes
+    changes = first_two_parts(data)
     *_, rollback = (one for one in changes if one.kind == "KWOKNodeClass")
     found = image_violations([one for one in changes if one is not rollback])
     assert "2 nodes were drained while the image was bad, instead of 1" in found
@@ -138,11 +147,40 @@ def test_a_halt_without_events_fails_the_verdict(data: Ran) -> None:
 
 
 def test_a_rollback_that_repairs_nothing_fails_the_verdict(data: Ran) -> None:
-    changes = data.changes
+    changes = first_two_parts(data)
     *_, rollback = (one for one in changes if one.kind == "KWOKNodeClass")
     _, node, pod = image_violations([one for one in changes if one.revision <= rollback.revision])
     assert node.endswith(" still has the bad image")
     assert pod == "Pod orders-0 is not Ready at the end"
+
+
+def test_with_a_move_one_pod_tries_the_bad_image_and_comes_back(text: Ran, data: Ran) -> None:
+    outcome = data.said["moveFirst"]
+    (pod,) = outcome["evictedPods"]
+    assert (outcome["drainedNodeClaims"], outcome["mostUnavailablePods"]) == ([], 1)
+    shown = " ".join(one for _, _, one in text.messages).partition("image-v2 again")[2]
+    (old,) = re.findall(r"starts to rotate node (\S+),", shown)
+    steps = [
+        f"moves one Pod there, and keeps node {old}",
+        f"Pod {pod} is removed from node {old}",
+        f"Pod {pod} is not Ready",
+        f"uncordons node {old}",
+        outcome["returnMessage"],
+        "is deleted, because it is empty",
+        f"Pod {pod} is Ready on node {old}",
+        "rolls the node image back",
+    ]
+    assert sorted(steps, key=shown.index) == steps
+    assert "DOWN" not in shown
+
+
+def test_a_pod_that_does_not_come_back_fails_the_verdict(data: Ran) -> None:
+    returned = next(one for one in data.changes if one.object.get("reason") == "MoveReturned")
+    stuck = [one for one in data.changes if one.revision < returned.revision]
+    assert one_pod_came_back(Case(stuck, manifests.POOL)) == [
+        "the Pod was not Ready on its old node before the rollback",
+        "no MoveReturned Event named a workload",
+    ]
 
 
 def test_the_same_seed_gives_the_same_bytes(text: Ran, data: Ran) -> None:
@@ -251,6 +289,10 @@ def test_everything_in_the_scenario_happened(text: Ran) -> None:
         "Event RotationHalted",
         "The administrator rolls the node image back",
         "Event RotationResumed",
+        "An administrator adds this window, and sets strategy: MoveFirst",
+        "Injected fault: The node class uses the bad image",
+        "Event MoveReturned",
+        "The administrator rolls the node image back",
     ]
     assert [
         one[: len(start)] for one, start in zip(announced, beginnings, strict=True)
@@ -260,7 +302,10 @@ def test_everything_in_the_scenario_happened(text: Ran) -> None:
 def test_a_fault_is_announced_at_the_time_of_its_injection(text: Ran) -> None:
     deleted = next(c for c in text.changes if (c.kind, c.type) == ("RotationPolicy", "DELETED"))
     bad = next(c for c in text.changes if (c.kind, c.type) == ("KWOKNodeClass", "MODIFIED"))
-    for change, words in ((deleted, "fault: The RotationPolicy"), (bad, "fault: The node class")):
+    for change, words in (
+        (deleted, "fault: The RotationPolicy"),
+        (bad, "fault: The node class now"),
+    ):
         assert [at for at, _, one in text.messages if words in one] == [time_of(change)]
 
 
@@ -291,6 +336,8 @@ def test_the_live_view_shows_each_announcement_completely_within_80_by_24(text: 
             progress.see(changes.popleft())
         progress.move_to(now)
         progress.headline = WATCH_ROTATIONS if now < schedule.IMAGE_WINDOW.start else WATCH_IMAGE
+        if now >= schedule.MOVE_WINDOW.start:
+            progress.headline = WATCH_MOVE
         for one in sentences:
             if not one.startswith("Event "):
                 progress.announce(one)
@@ -326,7 +373,7 @@ def test_the_summary_follows_the_rotations_and_fits_on_one_screen(text: Ran) -> 
     assert " ".join(heading.split()) == "old node successor provisioning drain total started window"
     assert len(rows) == manifests.SIZE + 1
     assert verdict.startswith("PASS: noderotation replaced 12 nodes before expiry")
-    assert " ".join(verdict.split()).endswith(IMAGE_STOPPED)
+    assert " ".join(verdict.split()).endswith(f"{IMAGE_STOPPED} {POD_RETURNED}")
     assert comparison.startswith("Comparison")
     assert len(text.stdout[text.stdout.index("PASS: ") :].splitlines()) < 24, "and the prompt"
 

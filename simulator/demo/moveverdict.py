@@ -1,0 +1,113 @@
+"""Judges the third part of the demo from its history: one Pod must try the bad image, and come back."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from hooks.rotation.model.reasons import Reason
+from simulator.demo import manifests, schedule
+from simulator.demo.comparison import shop_pods, shop_workloads
+from simulator.verdict.budgets import budgets_kept
+from simulator.verdict.case import Case, Check
+from simulator.verdict.checks import ANSWERS, Violation, violations
+from simulator.verdict.history import Moment
+from simulator.verdict.lifecycle import nothing_left
+from simulator.verdict.operators import forbidden_stay, operators_marks_kept
+from simulator.verdict.queries import is_leaving, is_ready, label
+from simulator.verdict.windows import inside_the_windows
+
+_BEGINS: Final = (schedule.MOVE_WINDOW.start - schedule.BEGIN).total_seconds()
+_ROLLED_BACK: Final = (schedule.MOVE_ROLLBACK - schedule.BEGIN).total_seconds()
+
+
+@dataclass(slots=True)
+class MoveOutcome:
+    """What happened under ``strategy: MoveFirst`` while the node class named the bad image."""
+
+    evicted: dict[str, str] = field(default_factory=dict)
+    """The Node of each Ready Pod that was evicted, by the Pod's name."""
+    drained: list[str] = field(default_factory=list)
+    """The NodeClaims with the good image that were deleted."""
+    most_unavailable_pods: int = 0
+    has_outage: bool = False
+    """Whether a workload had no Ready Pod at some time."""
+    is_back: bool = False
+    """Whether all Pods were Ready before the rollback, with one on each Node that had lost one."""
+    return_message: str = ""
+    """The message of the first MoveReturned Event, or empty if there was none."""
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the member ``moveFirst`` of the demo's JSON output."""
+        return {
+            "evictedPods": list(self.evicted),
+            "drainedNodeClaims": self.drained,
+            "mostUnavailablePods": self.most_unavailable_pods,
+            "returnMessage": self.return_message or None,
+        }
+
+
+def move_outcome(case: Case) -> MoveOutcome:
+    """Return what happened between the second image update and its rollback."""
+    outcome = MoveOutcome()
+    for moment in case.moments():
+        if _BEGINS <= moment.change.at < _ROLLED_BACK:
+            _note_change(moment, outcome)
+            _note_health(moment, outcome)
+    return outcome
+
+
+def _note_change(moment: Moment, outcome: MoveOutcome) -> None:
+    change = moment.change
+    if change.kind == "Event" and change.object.get("reason") == Reason.MOVE_RETURNED:
+        outcome.return_message = outcome.return_message or change.object["message"]
+    before = moment.before
+    if before is None or is_leaving(before) or not is_leaving(change.object):
+        return
+    if (
+        change.kind == "NodeClaim"
+        and before.get("status", {}).get("imageID") == manifests.GOOD_IMAGE
+    ):
+        outcome.drained.append(change.name)
+    if change.kind == "Pod" and is_ready(before) and label(before, "app") in manifests.APPS:
+        outcome.evicted[change.name] = before["spec"]["nodeName"]
+
+
+def _note_health(moment: Moment, outcome: MoveOutcome) -> None:
+    workloads = list(shop_workloads(moment.world))
+    unavailable = sum(lacking for _, lacking in workloads)
+    outcome.most_unavailable_pods = max(outcome.most_unavailable_pods, unavailable)
+    outcome.has_outage |= any(lacking >= wanted for wanted, lacking in workloads)
+    used = {pod["spec"].get("nodeName") for pod in shop_pods(moment.world)}
+    outcome.is_back = not unavailable and used.issuperset(outcome.evicted.values())
+
+
+def one_pod_came_back(case: Case) -> list[str]:
+    """Check that one Pod tried the bad image and returned, and that no node and no service was lost."""
+    outcome = move_outcome(case)
+    found = [f"NodeClaim {name} was deleted while the image was bad" for name in outcome.drained]
+    if len(outcome.evicted) != 1:
+        found.append(f"{len(outcome.evicted)} Pods tried the bad image, instead of 1")
+    if outcome.has_outage:
+        found.append("a workload had no Ready Pod")
+    if not outcome.is_back:
+        found.append("the Pod was not Ready on its old node before the rollback")
+    if f" {manifests.NAMESPACE}/" not in outcome.return_message:
+        found.append("no MoveReturned Event named a workload")
+    return found
+
+
+_CHECKS: Final[tuple[Check, ...]] = (
+    one_pod_came_back,
+    budgets_kept,
+    *ANSWERS,
+    inside_the_windows,
+    operators_marks_kept,
+    forbidden_stay,
+    nothing_left,
+)
+
+
+def judge_move(case: Case) -> list[Violation]:
+    """Return the violations in the history of a demo that has run all three of its parts."""
+    return violations(case, _CHECKS)
