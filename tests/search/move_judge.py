@@ -12,7 +12,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.writes import EvictPods
-from tests.search.apps import node_of, ready_at
+from tests.search.apps import ELSEWHERE, node_of, ready_at
 from tests.search.clock import now_of
 from tests.search.evictions import after_eviction, is_denied
 from tests.search.promises import expect, ready
@@ -25,7 +25,6 @@ from tests.support.workloads import app_of, is_ready
 OLD: Final = "old"
 OLD_NODE: Final = "node-old"
 """Only this Node has Pods to move."""
-SUCCESSOR: Final = "node-new"
 
 
 def record_of(claim: Thing | None) -> Json:
@@ -54,8 +53,12 @@ def decided(state: State, jobs: Iterable[Job]) -> None:
                 _may_leave(state, pod)
 
 
+def _successor(state: State) -> Thing | None:
+    return find(state.nodes, record_of(find(state.claims, OLD)).get("successor"))
+
+
 def _may_leave(state: State, pod: Thing) -> None:
-    successor = find(state.nodes, str(record_of(find(state.claims, OLD)).get("successor")))
+    successor = _successor(state)
     is_up = successor is not None and ready(successor) and not successor.obj["spec"].get("taints")
     expect(holds=is_up, promise="move: evicted while the successor takes no Pods")
     siblings = (each for each in _replicas(state, pod) if each is not pod)
@@ -96,18 +99,20 @@ def _leaves_the_old_node(state: State, pool: Thing, pod: Thing) -> None:
     expect(holds=pool.note(names.FREEZE) is None, promise="move: evicted under a freeze")
     expect(holds=pool.note(names.ABORT) != OLD, promise="move: evicted after an abort")
     expect(holds=not state.move.is_over, promise="move: evicted after the move had turned back")
-    # The successor can vanish with its Pods between a sync's reads and its evictions. See `decided`.
-    if find(state.nodes, SUCCESSOR) is not None:
-        _keeps_the_pace(state, pod)
+    _keeps_the_pace(state, pod)
 
 
 def _keeps_the_pace(state: State, pod: Thing) -> None:
-    awaited = {app_of(each.obj) for each in _awaited(state)}
+    # A node can vanish between a sync's reads and its evictions. `decided` also counts that node's Pods.
+    awaited = {app_of(each.obj) for each in _awaited(state) if node_of(each) != ELSEWHERE}
     # No workload has eight Pods, of which two could be missing.
     is_in_pace = app_of(pod.obj) not in awaited or is_denied(pod)
     expect(holds=is_in_pace, promise="move: two Pods of a workload are missing")
-    has_arrived = any(node_of(each) == SUCCESSOR and ready_at(each) for each in state.apps)
-    if _changes_image(state) and not has_arrived:
+    # Any workload on a new node shows that the image works.
+    arrived = [
+        each for each in state.apps if node_of(each).startswith("node-new") and ready_at(each)
+    ]
+    if _changes_image(state) and not arrived and not state.lived_on:
         is_alone = awaited <= {app_of(pod.obj)}
         expect(holds=is_alone, promise="move: a second Pod left before the scout was Ready")
 

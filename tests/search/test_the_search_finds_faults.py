@@ -68,7 +68,7 @@ def _claim_as_it_is(reader: Any, write: Any) -> tuple[None, object]:
     return None, reader.claim(write.claim)
 
 
-def _all_marks_gone(node: Node) -> NodeChange | None:
+def _all_marks_gone(node: Node, **_options: object) -> NodeChange | None:
     """The Node's marks removed, whoever set them."""
     if not node.marked:
         return None
