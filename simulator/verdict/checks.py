@@ -27,6 +27,12 @@ from simulator.verdict.lifecycle import (
     placeholder_leaves_with_the_delete,
     successor_first,
 )
+from simulator.verdict.moves import (
+    kept_after_a_return,
+    moved_with_care,
+    replaced_before_the_delete,
+    successor_before_the_move,
+)
 from simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from simulator.verdict.order import cooldown_kept, earliest_first
 from simulator.verdict.protection import protected_meanwhile
@@ -48,6 +54,10 @@ ALWAYS: tuple[Check, ...] = (
     budgets_kept,
     one_rotation_per_workload,
     replacement_first,
+    successor_before_the_move,
+    moved_with_care,
+    replaced_before_the_delete,
+    kept_after_a_return,
 )
 """What holds at every moment, so also for a history that isn't complete."""
 AT_THE_END: tuple[Check, ...] = (all_replaced, nothing_left)

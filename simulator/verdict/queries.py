@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import TypeAlias
 
-from simulator.verdict.history import Object, Objects
+from simulator.verdict.history import Moment, Object, Objects
 
 POOL_LABEL = "karpenter.sh/nodepool"
 PREFIX = "noderotation.io/"
@@ -31,7 +31,13 @@ VERIFICATION_FAILED = f"{PREFIX}verification-failed"
 UNRECOVERED = f"{PREFIX}unrecovered"
 WAITING = f"{PREFIX}waiting"
 CLOSED = f"{PREFIX}closed"
-_OF_A_CLOSED_NODE = frozenset({CLOSED, f"{PREFIX}closed-at", DO_NOT_DISRUPT_OWNED})
+MOVE = f"{PREFIX}move"
+RETURNS = f"{PREFIX}returns"
+_OF_A_CLOSED_NODE = frozenset(
+    {CLOSED, f"{PREFIX}closed-at", f"{PREFIX}closed-for", DO_NOT_DISRUPT_OWNED}
+)
+_OF_A_KEPT_NODE = frozenset({SURGE_FOR, DO_NOT_DISRUPT_OWNED})
+"""The marks that stay on an old node to which a move has gone back."""
 STAYS_ON_THE_POOL = frozenset(
     {
         f"{PREFIX}last-rotation-at",
@@ -52,6 +58,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}registered-since",
         f"{PREFIX}ahead-until",
         f"{PREFIX}move-check",
+        RETURNS,
     }
 )
 """The annotations that outlast a rotation: those that a user wrote, and those that later checks need.
@@ -94,6 +101,12 @@ def anchors(pool: Object | None) -> dict[int, str]:
 def candidates(world: World, pool: str) -> set[str]:
     """Return the names of the NodeClaims that the NodePool is rotating."""
     return set(anchors(world["NodePool"].get(("", pool))).values())
+
+
+def begins_a_move(moment: Moment) -> bool:
+    """Return whether noderotation begins to move the Pods of a NodeClaim with this change."""
+    is_moving = annotation(moment.change.object, STATE) == "moving"
+    return is_moving and annotation(moment.before, STATE) != "moving"
 
 
 def waiting_drains(pool: Object | None) -> set[str]:
@@ -151,7 +164,22 @@ def placeholders(world: World, claim: str | None = None) -> Iterator[Object]:
 
 
 def host_of(world: World, claim: str) -> Object | None:
-    """Return the Node that runs the NodeClaim's placeholder Pod, or None if there is none."""
+    """Return the Node that is reserved for the NodeClaim's Pods, or None if there is none.
+
+    That is the Node of the placeholder Pod. A move deletes that Pod, and records the Node's name.
+    """
+    successor = _successor_of_move(world, claim)
+    if successor:
+        return world["Node"].get(("", successor))
+    return _host_of_placeholder(world, claim)
+
+
+def _successor_of_move(world: World, claim: str) -> str:
+    record = record_in(annotation(world["NodeClaim"].get(("", claim)), MOVE))
+    return str(record.get("successor", ""))
+
+
+def _host_of_placeholder(world: World, claim: str) -> Object | None:
     pods = [pod for pod in placeholders(world, claim) if not is_leaving(pod)]
     bound = (world["Node"].get(("", pod.get("spec", {}).get("nodeName", ""))) for pod in pods)
     return next((node for node in bound if node is not None), None)
@@ -159,12 +187,22 @@ def host_of(world: World, claim: str) -> Object | None:
 
 def missing_successor(world: World, pool: str, claim: str, node: str) -> str | None:
     """Return why the NodeClaim has no ready successor node, or None if it has one."""
+    if _successor_of_move(world, claim):
+        return _why_unusable(world, pool, host_of(world, claim), node)
+    return missing_placeholder(world, pool, claim, node)
+
+
+def missing_placeholder(world: World, pool: str, claim: str, node: str) -> str | None:
+    """Return why the NodeClaim's placeholder does not run on a ready successor node, or None if it does."""
     pods = [pod for pod in placeholders(world, claim) if not is_leaving(pod)]
     if not pods:
         return "there is no placeholder"
     if pods[0].get("status", {}).get("phase") != "Running":
         return "the placeholder is not Running"
-    host = host_of(world, claim)
+    return _why_unusable(world, pool, _host_of_placeholder(world, claim), node)
+
+
+def _why_unusable(world: World, pool: str, host: Object | None, node: str) -> str | None:
     if host is None or host["metadata"]["name"] == node or label(host, POOL_LABEL) != pool:
         return "the placeholder does not run on another node of the NodePool"
     if not is_ready(host):
@@ -230,7 +268,8 @@ def marks(
     """Return the marks of rotations in progress on the NodePool and its Nodes.
 
     The result leaves out the marks that users set, and those of the rotations of the NodeClaims ``others``.
-    It also leaves out the marks that close a Node, because a Node is closed before its rotation begins.
+    It also leaves out the marks that close a Node, because a Node is closed before its rotation begins, and
+    those that protect an old node after a return.
     """
     marked = world["NodePool"].get(("", pool))
     found = [
@@ -238,6 +277,8 @@ def marks(
         for lane, key, _ in sorted(_in_lanes(marked))
         if key not in STAYS_ON_THE_POOL and anchors(marked).get(lane) not in others
     ]
+    returns = record_in(annotation(marked, RETURNS)).get("moves", ())
+    kept = {(each.get("node"), each.get("claim")) for each in returns}
     for node in of_pool(world, "Node", pool):
         whose = annotation(node, SURGE_FOR) or label(node, SURGE_FOR)
         if whose in others:
@@ -245,9 +286,13 @@ def marks(
         name = node["metadata"]["name"]
         # A successor stays protected while its rotation is verified, and during the cooldown.
         if verifications(marked).get(whose or "", {}).get("successor") != name:
-            closing = _OF_A_CLOSED_NODE if label(node, CLOSED) else ()
-            found += [f"{mark} on Node {name}" for mark in _marks_of(node) if mark not in closing]
-            if annotation(node, DO_NOT_DISRUPT) and (not closing or is_forbidden(node)):
+            lasting: set[str] = set()
+            if label(node, CLOSED):
+                lasting |= _OF_A_CLOSED_NODE
+            if (name, whose) in kept:
+                lasting |= _OF_A_KEPT_NODE
+            found += [f"{mark} on Node {name}" for mark in _marks_of(node) if mark not in lasting]
+            if annotation(node, DO_NOT_DISRUPT) and (not lasting or is_forbidden(node)):
                 found.append(f"do-not-disrupt on Node {name}")
         if node.get("spec", {}).get("unschedulable") and not is_leaving(node):
             found.append(f"cordon on Node {name}")

@@ -11,6 +11,7 @@ from typing import TypeAlias
 from simulator.verdict.history import Change, Moment, replay
 from simulator.verdict.queries import (
     anchors,
+    begins_a_move,
     claim_of,
     has_condition,
     host_of,
@@ -48,6 +49,8 @@ class Rotation:
     lane: int = 1
     initialized: Change | None = None
     """The first change after which it was up and Karpenter had initialized it: ours begins here."""
+    moved: Change | None = None
+    """The change with which noderotation began to move the Pods itself, with the MoveFirst strategy."""
 
 
 def rotations(changes: Sequence[Change], pool: str) -> list[Rotation]:
@@ -99,7 +102,7 @@ def in_flight(found: Sequence[Rotation], revision: int) -> list[Rotation]:
 def _follow(rotation: Rotation, moment: Moment, pool: str) -> None:
     change, claim = moment.change, rotation.claim
     if change.kind == "NodeClaim" and change.name == claim:
-        _follow_claim(rotation, change)
+        _follow_claim(rotation, moment)
     elif change.kind == "Node" and change.name == rotation.node and rotation.cordoned is None:
         rotation.cordoned = change if is_cordoned_for(change.object, claim) else None
     elif change.kind == "Pod" and rotation.placeholder is None:
@@ -124,7 +127,10 @@ def _follow_successor(rotation: Rotation, moment: Moment, pool: str) -> None:
         rotation.held, rotation.host = (moment.change, up) if up else (None, "")
 
 
-def _follow_claim(rotation: Rotation, change: Change) -> None:
+def _follow_claim(rotation: Rotation, moment: Moment) -> None:
+    change = moment.change
+    if rotation.moved is None and begins_a_move(moment):
+        rotation.moved = change
     if rotation.deleted is None and is_leaving(change.object):
         rotation.deleted = change
     if change.type == "DELETED":

@@ -19,6 +19,7 @@ from simulator.verdict.queries import (
     STATE,
     World,
     annotation,
+    begins_a_move,
     is_leaving,
     label,
     node_of,
@@ -62,7 +63,7 @@ def one_rotation_per_workload(case: Case) -> list[str]:
     """Check that no node is deleted while another node with Pods of the same workload drains or cools down.
 
     The other node can belong to any NodePool. A drain that only waits releases the workloads that have left
-    its node, once they have recovered.
+    its node, once they have recovered. A move counts as the beginning of its node's drain.
     """
     found: list[str] = []
     drains: dict[str, _Drain] = {}
@@ -74,7 +75,10 @@ def one_rotation_per_workload(case: Case) -> list[str]:
             for name in waiting_drains(change.object) & drains.keys():
                 if drains[name].gone == inf and _has_recovered(recoveries, world, name):
                     drains[name].workloads &= workloads_on(world, drains[name].node)
-        if _begins_a_drain(moment):
+        if _ends_a_move_early(moment):
+            drains.pop(change.name, None)
+        elif _begins_a_drain(moment) or begins_a_move(moment):
+            moved = drains.pop(change.name, None)
             pool = label(change.object, POOL_LABEL) or ""
             own = workloads_on(world, node_of(change.object))
             found += [
@@ -85,6 +89,8 @@ def one_rotation_per_workload(case: Case) -> list[str]:
                 and own & other.workloads
                 and change.at - other.gone < (cooldown(world, other.pool) - SLACK).total_seconds()
             ]
+            if moved is not None:
+                own |= moved.workloads
             drains[change.name] = _Drain(pool, node_of(change.object), own)
         if change.kind == "NodeClaim" and change.type == "DELETED" and change.name in drains:
             drains[change.name].gone = change.at
@@ -94,6 +100,11 @@ def one_rotation_per_workload(case: Case) -> list[str]:
 def _has_recovered(recoveries: Recoveries, world: World, claim: str) -> bool:
     drain = recoveries.drains.get(claim)
     return not (drain and any(w.kind in REPLICATED for w in recoveries.lagging(world, drain)))
+
+
+def _ends_a_move_early(moment: Moment) -> bool:
+    state = annotation(moment.change.object, STATE)
+    return annotation(moment.before, STATE) == "moving" and state not in {"moving", "draining"}
 
 
 def _begins_a_drain(moment: Moment) -> bool:

@@ -1,0 +1,112 @@
+"""Shows on histories written by hand that the verdict accepts a good move, and names each bad one."""
+
+from __future__ import annotations
+
+import json
+from functools import partial
+
+import pytest
+
+from simulator.verdict.checks import ALWAYS, complaints, judge
+from tests.simulator.verdict import histories
+from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step, condition, history_of
+
+OWNER = {"kind": "StatefulSet", "name": "db", "controller": True}
+
+
+def pod(name: str, node: str, history: HistoryBuilder) -> None:
+    metadata = {"namespace": "default", "ownerReferences": [OWNER]}
+    history.put("Pod", name, metadata=metadata, spec={"nodeName": node}, status=condition("Ready"))
+
+
+def pair(history: HistoryBuilder) -> None:
+    pod("db-0", "old", history)
+    pod("db-1", "old", history)
+
+
+def evicted(name: str, history: HistoryBuilder) -> None:
+    history.gone("Pod", name)
+
+
+def begun(history: HistoryBuilder) -> None:
+    move = json.dumps({"successor": "new"})
+    history.annotate(
+        "NodeClaim", "old", state="moving", move=move, started_at="2026-01-03T01:00:00Z"
+    )
+
+
+def protected(history: HistoryBuilder) -> None:
+    history.annotate("Pod", "db-0", do_not_disrupt="true")
+
+
+def returned(history: HistoryBuilder) -> None:
+    history.annotate("NodeClaim", "old", move=json.dumps({"successor": "new", "returned": "now"}))
+    returns = {"moves": [{"claim": "old", "node": "old"}]}
+    history.annotate("NodePool", POOL, returns=json.dumps(returns))
+
+
+def reopened(history: HistoryBuilder) -> None:
+    history.put("Node", "old", spec={})
+    history.annotate("Node", "old", cordoned=None)
+
+
+def unprotected(history: HistoryBuilder) -> None:
+    history.annotate("Node", "old", **dict.fromkeys(histories.FROZEN))
+
+
+def successor_deleted(history: HistoryBuilder) -> None:
+    history.leave("NodeClaim", "new")
+
+
+def ended(history: HistoryBuilder) -> None:
+    history.annotate("NodeClaim", "old", state=None, move=None, started_at=None)
+
+
+FIRST_OUT, SECOND_OUT = partial(evicted, "db-0"), partial(evicted, "db-1")
+FIRST_IN, SECOND_IN = partial(pod, "db-0", "new"), partial(pod, "db-1", "new")
+FIRST_BACK = partial(pod, "db-0", "old")
+SURGE = (
+    histories.beginning,
+    pair,
+    histories.anchored,
+    histories.cordoned,
+    histories.placeholder_created,
+    histories.host_there,
+    histories.placeholder_running,
+    histories.delete_decided,
+)
+BEGIN = (*SURGE, begun, histories.placeholder_gone)
+DELETE = (histories.deleted, histories.claim_gone, histories.unfrozen, histories.cleared)
+END = (successor_deleted, histories.unfrozen, ended, histories.cleared)
+
+
+def test_a_good_move_passes() -> None:
+    changes = history_of(*BEGIN, FIRST_OUT, FIRST_IN, SECOND_OUT, SECOND_IN, *DELETE)
+    assert judge(changes, POOL).violations == ()
+
+
+def test_a_good_return_passes() -> None:
+    changes = history_of(*BEGIN, FIRST_OUT, returned, reopened, FIRST_BACK, *END)
+    assert complaints(changes, POOL, ALWAYS) == []
+
+
+@pytest.mark.parametrize(
+    ("steps", "complaint"),
+    [
+        (
+            (*SURGE, histories.placeholder_gone, begun),
+            "successor_before_the_move: the move of old began although there is no placeholder",
+        ),
+        ((*SURGE, begun, FIRST_OUT), "the placeholder still occupied the successor"),
+        ((*BEGIN, FIRST_OUT, SECOND_OUT), "StatefulSet db then lacked 2 of 2 Pods"),
+        ((*BEGIN, protected, FIRST_OUT), "it has do-not-disrupt"),
+        ((*BEGIN, FIRST_OUT, *DELETE), "old was deleted although StatefulSet db had not recovered"),
+        ((*BEGIN, returned, *DELETE), "old was deleted although its move had gone back"),
+        ((*BEGIN, returned, *END), "after old: cordon on Node old"),
+        ((*BEGIN, returned, reopened, unprotected, *END), "no do-not-disrupt after the return"),
+        ((*BEGIN, reopened, *END), "after old: do-not-disrupt on Node old"),
+        ((*BEGIN, FIRST_OUT, FIRST_IN, returned, reopened, *END), "new was deleted although"),
+    ],
+)
+def test_a_bad_move_is_named(steps: tuple[Step, ...], complaint: str) -> None:
+    assert complaint in "\n".join(complaints(history_of(*steps), POOL, ALWAYS))
