@@ -17,7 +17,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addoption("--runs", type=int, default=3, help="how often each arm of the fleet runs")
     parser.addoption(
-        "--arm", choices=("noderotation", "karpenter"), help="run only this arm of the fleet"
+        "--arm",
+        choices=("noderotation", "move-first", "karpenter"),
+        help="run only this arm of the fleet",
     )
 
 

@@ -1,7 +1,7 @@
-"""Replaces all nodes of the fleet on a new control plane, with noderotation or with Karpenter alone.
+"""Replaces all nodes of the fleet on a new control plane, with Surge, MoveFirst or Karpenter alone.
 
-These two ways are the arms of the comparison. Both start from the same cluster with consolidation enabled,
-and both react to the same change of the NodePool's template.
+These three ways are the arms of the comparison. All start from the same cluster with consolidation enabled,
+and all react to the same change of the NodePool's template.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -17,6 +19,7 @@ from benchmarks.fleet import pool
 from benchmarks.fleet.filling import fill, pods_are_ready
 from benchmarks.fleet.observer import Figures, observe
 from simulator.verdict.history import Object
+from tests.e2e.audit import calls
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.server import GracefulDrain
 from tests.e2e.history import Recorder
@@ -26,12 +29,14 @@ from tests.scenarios.policies import ALWAYS_OPEN
 from tests.support.waiting import wait_until
 
 NODEROTATION: Final = "noderotation"
+"""The arm with the default strategy, Surge."""
+MOVE_FIRST: Final = "move-first"
 KARPENTER: Final = "karpenter"
 LONGEST: Final = 1800
 """The seconds after which a replacement of all nodes counts as hung."""
 
 RECORDED: Final = ("Pod", "Node", "NodeClaim", "NodePool", "Event")
-"""The kinds in the history. The RotationPolicy is left out, because only one arm defines that kind."""
+"""The kinds in the history. The RotationPolicy is left out, because Karpenter's arm lacks that kind."""
 
 POLICY: Final[Object] = {
     "apiVersion": "noderotation.io/v1alpha1",
@@ -56,15 +61,17 @@ def _karpenter_alone(plane: ControlPlane) -> Iterator[None]:
 
 
 @contextmanager
-def _noderotation(plane: ControlPlane) -> Iterator[None]:
+def _noderotation(strategy: str, plane: ControlPlane) -> Iterator[None]:
     """Run noderotation and the graceful drain, with the NodePool set up as ``check`` advises."""
     installation = Installation(plane)
     installation.install()
+    if strategy == "MoveFirst":
+        installation.allow_evictions()
     drain = GracefulDrain(plane, installation)
     drain.install()
     _set_budgets(plane, {"nodes": "0", "reasons": ["Drifted", "Underutilized"]})
     with installation.controller(), installation.hooks(), drain.serving():
-        plane.api.apply_objects(POLICY)
+        plane.api.apply_objects(POLICY | {"spec": POLICY["spec"] | {"strategy": strategy}})
         # The status shows that Metacontroller has started, which must not count as rotation time.
         wait_until(
             "the RotationPolicy has a status",
@@ -75,7 +82,8 @@ def _noderotation(plane: ControlPlane) -> Iterator[None]:
 
 
 ARMS: Final[Mapping[str, Callable[[ControlPlane], AbstractContextManager[None]]]] = {
-    NODEROTATION: _noderotation,
+    NODEROTATION: partial(_noderotation, "Surge"),
+    MOVE_FIRST: partial(_noderotation, "MoveFirst"),
     KARPENTER: _karpenter_alone,
 }
 
@@ -86,13 +94,23 @@ def run_arm(arm: str, records: Path) -> Figures:
         fill(plane.api)
         with ARMS[arm](plane), Recorder(plane.api, RECORDED) as history:
             try:
+                earlier_reads = _reads(plane)
                 started = _replace_nodes(plane)
-                return observe(history.changes, started)
+                figures = observe(history.changes, started)
+                return replace(figures, reads=_reads(plane) - earlier_reads)
             finally:
                 history.write(records / "history.jsonl")
                 for log in plane.logs.glob("*.log"):
                     if log != plane.audit_log:
                         shutil.copy(log, records)
+
+
+def _reads(plane: ControlPlane) -> int:
+    """Return how many get and list calls the hook server has made so far."""
+    # The log is created for the first call of one of noderotation's ServiceAccounts.
+    if not plane.audit_log.exists():
+        return 0
+    return sum(not call.writes for call in calls(plane.audit_log))
 
 
 def _set_budgets(plane: ControlPlane, *more: Object) -> None:

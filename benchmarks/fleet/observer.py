@@ -37,6 +37,8 @@ class Figures:
     single_down_seconds: float
     """The sum of the seconds for which each workload with one replica had no Ready Pod."""
     new_nodes: float
+    reads: float = 0
+    """The hook server's get and list calls. They come from the audit log, and not from the history."""
 
 
 class _Pod(NamedTuple):
@@ -69,7 +71,7 @@ def observe(changes: Sequence[Change], started: float) -> Figures:
         old_nodes=len(old),
         old_pods=workloads.replicas.total(),
         seconds=finished - started,
-        soak_seconds=sum(_soaks(changes, finished)),
+        soak_seconds=sum(_soaks(changes, finished)) + sum(_soaks_in_moves(claims)),
         overlaps=workloads.overlaps,
         evictions=len(workloads.evicted),
         unscheduled_seconds=workloads.unscheduled_seconds,
@@ -145,3 +147,15 @@ def _soaks(changes: Sequence[Change], until: float) -> Iterator[float]:
         records = (text for key, text in annotations.items() if key.endswith(".io/verifying"))
         if any("recovered" in json.loads(text) for text in records):
             yield min(following.at, until) - min(change.at, until)
+
+
+def _soaks_in_moves(claims: Sequence[Change]) -> Iterator[float]:
+    """Yield the lengths of the periods in which a move kept its old node only for the canary's soak."""
+    since: dict[str, float] = {}
+    for change in claims:
+        if change.name in since:
+            yield change.at - since.pop(change.name)
+        annotations = change.object["metadata"].get("annotations", {})
+        awaited = json.loads(annotations.get("noderotation.io/move", "{}")).get("awaited", "")
+        if annotations.get("noderotation.io/state") == "moving" and "canarySoak" in awaited:
+            since[change.name] = change.at

@@ -1,6 +1,6 @@
 """Compares noderotation with Karpenter's own drift, by replacing all nodes of the same realistic NodePool.
 
-Each arm runs three times, which takes about an hour in total. ``--runs`` and ``--arm`` shorten that.
+Each arm runs three times, which takes about 90 minutes in total. ``--runs`` and ``--arm`` shorten that.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 
 import pytest
 
-from benchmarks.fleet.arms import ARMS, KARPENTER, NODEROTATION, run_arm
+from benchmarks.fleet.arms import ARMS, KARPENTER, MOVE_FIRST, NODEROTATION, run_arm
 from benchmarks.fleet.observer import Figures
 
 Runs: TypeAlias = Mapping[str, Sequence[Figures]]
@@ -22,6 +22,7 @@ EXTRA_NODES: Final = 1
 """During a graceful drain, Karpenter can provision a spare node for a Pod that is already being replaced."""
 EVICTIONS_PER_POD: Final = 1.05
 TIMES_THE_DURATION: Final = 1.5
+TIMES_THE_DURATION_OF_SURGE: Final = 1.25
 
 ROWS: Final = {
     "seconds": "seconds until all nodes were replaced",
@@ -31,10 +32,12 @@ ROWS: Final = {
     "unscheduled_seconds": "Pod-seconds without a node",
     "single_down_seconds": "seconds that single replicas were down",
     "new_nodes": "nodes created",
+    "reads": "get and list calls of the hook server",
 }
 
 # The number of runs is an option, and every wait within a run has its own timeout.
 pytestmark = pytest.mark.timeout(0)
+with_each_strategy = pytest.mark.parametrize("arm", [NODEROTATION, MOVE_FIRST])
 
 
 @pytest.fixture(scope="module")
@@ -77,29 +80,42 @@ def of_arm(runs: Runs, arm: str) -> Figures:
     return medians(runs[arm])
 
 
-def test_no_workload_loses_pods_of_two_nodes_at_once(runs: Runs) -> None:
-    assert of_arm(runs, NODEROTATION).overlaps == 0
+@with_each_strategy
+def test_no_workload_loses_pods_of_two_nodes_at_once(runs: Runs, arm: str) -> None:
+    assert of_arm(runs, arm).overlaps == 0
 
 
-def test_no_single_replica_deployment_is_down(runs: Runs) -> None:
-    assert of_arm(runs, NODEROTATION).single_down_seconds == 0
+@with_each_strategy
+def test_no_single_replica_deployment_is_down(runs: Runs, arm: str) -> None:
+    assert of_arm(runs, arm).single_down_seconds == 0
 
 
-def test_pods_wait_for_a_node_at_most_a_quarter_as_long_as_with_karpenter(runs: Runs) -> None:
-    ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
+@with_each_strategy
+def test_pods_wait_for_a_node_at_most_a_quarter_as_long_as_with_karpenter(
+    runs: Runs, arm: str
+) -> None:
+    ours, karpenters = of_arm(runs, arm), of_arm(runs, KARPENTER)
     assert ours.unscheduled_seconds <= SHARE_OF_UNSCHEDULED_SECONDS * karpenters.unscheduled_seconds
 
 
-def test_at_most_one_more_node_is_created_than_with_karpenter(runs: Runs) -> None:
-    ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
+@with_each_strategy
+def test_at_most_one_more_node_is_created_than_with_karpenter(runs: Runs, arm: str) -> None:
+    ours, karpenters = of_arm(runs, arm), of_arm(runs, KARPENTER)
     assert ours.new_nodes <= karpenters.new_nodes + EXTRA_NODES
 
 
-def test_each_pod_is_evicted_about_once(runs: Runs) -> None:
-    ours = of_arm(runs, NODEROTATION)
+@with_each_strategy
+def test_each_pod_is_evicted_about_once(runs: Runs, arm: str) -> None:
+    ours = of_arm(runs, arm)
     assert ours.evictions <= EVICTIONS_PER_POD * ours.old_pods
 
 
 def test_the_rotation_takes_at_most_half_as_long_again_as_with_karpenter(runs: Runs) -> None:
     ours, karpenters = of_arm(runs, NODEROTATION), of_arm(runs, KARPENTER)
     assert ours.seconds - ours.soak_seconds <= TIMES_THE_DURATION * karpenters.seconds
+
+
+def test_move_first_takes_at_most_a_quarter_longer_than_surge(runs: Runs) -> None:
+    ratio = of_arm(runs, MOVE_FIRST).seconds / of_arm(runs, NODEROTATION).seconds
+    print(f"\nMoveFirst takes {ratio:.2f} times as long as Surge, including the canary's soak.")
+    assert ratio <= TIMES_THE_DURATION_OF_SURGE

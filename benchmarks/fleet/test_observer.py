@@ -118,6 +118,20 @@ def test_only_the_soak_before_the_last_old_node_is_gone_counts() -> None:
     assert seen.soak_seconds == 12 + 5
 
 
+def test_the_soak_before_the_deletion_of_a_moved_node_counts_too() -> None:
+    def moving(at: float, state: str, awaited: str) -> Change:
+        move = json.dumps({"awaited": awaited})
+        annotations = {"noderotation.io/state": state, "noderotation.io/move": move}
+        metadata = {"name": "a", "annotations": annotations}
+        return Change(at, 0, "NodeClaim", "MODIFIED", {"metadata": metadata})
+
+    soak = "the end of safety.canarySoak"
+    seen = figures(
+        moving(20, "moving", "a Pod"), moving(30, "moving", soak), moving(42, "draining", soak)
+    )
+    assert seen.soak_seconds == 12
+
+
 def test_a_history_in_which_an_old_node_remains_is_refused() -> None:
     with pytest.raises(ValueError, match="not replaced: c"):
         figures(claim(0, "c"))

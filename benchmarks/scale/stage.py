@@ -7,6 +7,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from functools import partial
 from itertools import chain, cycle
 from pathlib import Path
 from typing import Final, NamedTuple, Self
@@ -17,11 +18,13 @@ from benchmarks.plane import PROC, TICKS
 from benchmarks.scale.crowd import Crowd, Size
 from hooks import names
 from simulator.cluster.controller import Pace
+from simulator.cluster.controllers.eviction import evict
+from simulator.cluster.embedded import EmbeddedCluster
 from simulator.cluster.httpapi import ApiServer
 from simulator.cluster.httpapi.httpserver import Answer, Request, Stream
+from simulator.cluster.httpapi.subresources import evictions
 from simulator.cluster.metacontroller.webhook import HttpTransport, Reply
 from simulator.cluster.objects import name_of
-from simulator.cluster.store.store import ObjectStore
 from tests.e2e.installation import python_path
 from tests.e2e.processes import Child, answers, free_ports
 from tests.scenarios.embedded_hooks import TOKEN
@@ -46,9 +49,10 @@ class Sync(NamedTuple):
 class CountingApiServer(ApiServer):
     """Serves the crowd too, and counts the uncompressed bytes of its responses by verb and resource."""
 
-    def __init__(self, store: ObjectStore) -> None:
-        super().__init__(store)
-        self._reader = self.crowd = Crowd(store)
+    def __init__(self, cluster: EmbeddedCluster) -> None:
+        eviction = evictions(partial(evict, cluster.store, cluster.clock))
+        super().__init__(cluster.store, subresources={("pods", "eviction"): eviction})
+        self._reader = self.crowd = Crowd(cluster.store)
         self.sent: Counter[str] = Counter()
 
     @override
@@ -69,7 +73,7 @@ class LargeStage(EmbeddedStage):
         super().__init__(name, pace=Pace(spread=0))
         with self._api_server:
             pass  # This closes the socket of the API server that is replaced.
-        self._api_server = self.api_server = CountingApiServer(self.cluster.store)
+        self._api_server = self.api_server = CountingApiServer(self.cluster)
         self.syncs: list[Sync] = []
         self.more_claims = b""
         self.ports = [self.hooks.port, *free_ports(replicas - 1)]

@@ -87,6 +87,8 @@ def _one_rotation(size: Size, strategy: str, replicas: int = 1) -> int:
         sent.clear()
         used = stage.cpu_seconds()
         _rotate(stage, [name_of(stage.api.find("NodeClaim")[0])])
+        # Without its evictions, MoveFirst would be measured as a rotation that has moved nothing.
+        assert ("create pods/eviction" in sent) == (strategy == "MoveFirst"), sorted(sent)
         inventory = sum(count for call, count in sent.items() if call.endswith("nodeinventories"))
         largest = ", ".join(f"{call} {count / 1e6:.2f}" for call, count in sent.most_common(3))
         print(
@@ -98,7 +100,9 @@ def _one_rotation(size: Size, strategy: str, replicas: int = 1) -> int:
         return sent.total()
 
 
-@pytest.mark.parametrize(("strategy", "pending"), [("Surge", 0), ("Recreate", 500)])
+@pytest.mark.parametrize(
+    ("strategy", "pending"), [("Surge", 0), ("MoveFirst", 0), ("Recreate", 500)]
+)
 def test_the_reads_of_a_rotation_do_not_grow_with_the_cluster(strategy: str, pending: int) -> None:
     small = _one_rotation(Size(100, namespaces=10, pending=pending), strategy)
     large = _one_rotation(Size(1000, namespaces=100, pending=10 * pending), strategy)
