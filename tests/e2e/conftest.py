@@ -126,6 +126,7 @@ def signals(
 @pytest.fixture(scope="module")
 def server(plane: ControlPlane, installation: Installation) -> Iterator[HookServer]:
     """The hook server of all scenarios that leave it alone."""
+    installation.allow_evictions()
     with HookServer(plane, installation) as running:
         yield running
 

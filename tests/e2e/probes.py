@@ -11,6 +11,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from http import HTTPStatus
+
+import requests
 
 from simulator.cluster.controllers import kubelets, podstatus
 from simulator.cluster.controllers.images import failed_pulls
@@ -32,7 +35,7 @@ def probing(api: Api, pool: str) -> Iterator[None]:
         while not ending.wait(_PERIOD):
             for pod in api.find("Pod", **selectors):
                 if annotation(pod, PROBED) and pod["spec"].get("nodeName") and not is_leaving(pod):
-                    _start(api, pod)
+                    _start_unless_gone(api, pod)
 
     with ThreadPoolExecutor(1) as thread:
         running = thread.submit(run)
@@ -43,13 +46,24 @@ def probing(api: Api, pool: str) -> Iterator[None]:
             running.result()
 
 
+def _start_unless_gone(api: Api, pod: Object) -> None:
+    try:
+        _start(api, pod)
+    except requests.HTTPError as error:
+        # A return removes a failing Pod and its Node at any moment.
+        if error.response is None or error.response.status_code != HTTPStatus.NOT_FOUND:
+            raise
+
+
 def _start(api: Api, pod: Object) -> None:
-    """Report a failed pull, or report the Pod as Running, and as Ready unless its Node has a bad image."""
+    """Report why the Pod cannot start, or report it as Running, and as Ready unless its Node is bad."""
     node, now = api.get("Node", pod["spec"]["nodeName"]), datetime.now(UTC)
     if "containerStatuses" not in pod["status"]:
         podstatus.created(pod, node, now)
     if failed := failed_pulls(pod, node):
         podstatus.cannot_pull(pod, failed)
+    elif rejected := kubelets.rejected_containers(pod, node):
+        podstatus.cannot_create(pod, rejected)
     else:
         podstatus.running(pod, now, is_ready=annotation(node, kubelets.READY_AFTER) != "never")
     status = {"status": pod["status"]}

@@ -44,6 +44,20 @@ def is_long_run() -> bool:
     return os.environ.get("NODEROTATION_LONG") == "1"
 
 
+def run_command(plane: ControlPlane, *arguments: str) -> Ran:
+    """Run the installed ``noderotation`` command as the cluster's administrator."""
+    program = Path(sys.executable).with_name("noderotation")
+    done = subprocess.run(
+        [str(program), *arguments, f"--kubeconfig={plane.kubeconfig}"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        check=False,
+        timeout=60,
+    )
+    return Ran(done.returncode, done.stdout)
+
+
 class HookServer:
     """A hook server of the plane: all scenarios' that leave it alone, or the one of a scenario.
 
@@ -210,16 +224,7 @@ class RealStage:
 
     def command(self, *arguments: str) -> Ran:
         """Run the installed command as administrator."""
-        program = Path(sys.executable).with_name("noderotation")
-        done = subprocess.run(
-            [str(program), *arguments, f"--kubeconfig={self.plane.kubeconfig}"],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            check=False,
-            timeout=60,
-        )
-        return Ran(done.returncode, done.stdout)
+        return run_command(self.plane, *arguments)
 
     def _refuse_the_end(self) -> None:
         if self.server.ending.is_set():

@@ -126,7 +126,8 @@ def stages(plane: ControlPlane, drained: Recorder, say: Say) -> Iterator[Stages]
 
 @pytest.fixture(scope="class")
 def hooks(installation: Installation) -> Iterator[Child]:
-    """The hook server."""
+    """The hook server, which may also evict Pods."""
+    installation.allow_evictions()
     with installation.hooks() as running:
         yield running
 

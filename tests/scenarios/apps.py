@@ -29,6 +29,23 @@ class Apps(World):
         return self.api.find("Pod", labelSelector=f"pool={self.name},app")
 
 
+class Together(Apps):
+    """A world whose workload Pods share one node."""
+
+    @override
+    def is_settled(self) -> bool:
+        pods = self.pods()
+        return len(pods) == self.size and all(map(is_ready, pods))
+
+
+def begin_together(stage: Stage, workload: Object, shape: Shape) -> RotationDriver:
+    """Return a driver for a Deployment or a StatefulSet whose Pods all fit on one node."""
+    name = stage.name
+    shape = replace(shape, stateful=0, stateless=workload["spec"]["replicas"])
+    stage.api.apply_objects(node_class(name), node_pool(name, shape), workload)
+    return _settled(stage, Together(stage, name, shape))
+
+
 def begin_apps(
     stage: Stage, replicas: Sequence[int], shape: Shape | None = None, suffix: str = ""
 ) -> RotationDriver:
@@ -39,7 +56,7 @@ def begin_apps(
     for app in apps:
         app["spec"]["template"]["metadata"]["annotations"] = dict(shape.pod_annotations)
     stage.api.apply_objects(node_class(name), node_pool(name, shape), *apps)
-    return _settled(stage, name, shape)
+    return _settled(stage, Apps(stage, name, shape))
 
 
 def begin_members(
@@ -61,11 +78,10 @@ def begin_members(
             "annotations": dict(shape.pod_annotations),
         }
         stage.api.apply_objects(one)
-    return _settled(stage, name, shape)
+    return _settled(stage, Apps(stage, name, shape))
 
 
-def _settled(stage: Stage, name: str, shape: Shape) -> RotationDriver:
-    world = Apps(stage, name, shape)
+def _settled(stage: Stage, world: World) -> RotationDriver:
     world.await_settled()
     stage.pause(1)  # due-before counts in whole seconds
     # A delayed taint manager may have deleted a Pod that was Ready.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from simulator.cluster.controllers import kubelets, podstatus
@@ -26,7 +27,12 @@ def ready_after(duration: str) -> dict[str, str]:
 
 def set_image(world: World, pods_ready_after: str | None) -> None:
     """Change the NodePool's template, so that workload Pods need this long on new nodes, or ``never``."""
-    template = {"metadata": {"annotations": {kubelets.READY_AFTER: pods_ready_after}}}
+    annotate_new_nodes(world, {kubelets.READY_AFTER: pods_ready_after})
+
+
+def annotate_new_nodes(world: World, annotations: Mapping[str, str | None]) -> None:
+    """Set or remove annotations in the NodePool's template, which makes the existing nodes drift."""
+    template = {"metadata": {"annotations": dict(annotations)}}
     before = world.pool()["metadata"]["annotations"][NODEPOOL_HASH]
     world.api.patch("NodePool", world.name, {"spec": {"template": template}})
     world.place.wait_until(

@@ -122,7 +122,7 @@ class Kubelets(LevelTriggeredController):
         """Return whether the Pod reports a failure to start, and another try would end in the same way."""
         if self._failed_pulls(pod, node):
             return is_pull_failing(pod)
-        return is_rejected(pod) and bool(_rejected_containers(pod, node))
+        return is_rejected(pod) and bool(rejected_containers(pod, node))
 
     def _failed_pulls(self, pod: Obj, node: Obj) -> dict[str, str]:
         return failed_pulls(pod, node, self._images.cached_on(node))
@@ -175,13 +175,14 @@ class Kubelets(LevelTriggeredController):
         self._images.pull(pod, node)
         if failed := self._failed_pulls(pod, node):
             cannot_pull(pod, failed)
-        elif rejected := _rejected_containers(pod, node):
+        elif rejected := rejected_containers(pod, node):
             cannot_create(pod, rejected)
         else:
             running(pod, now, is_ready=is_ready)
 
 
-def _rejected_containers(pod: Obj, node: Obj) -> list[str]:
+def rejected_containers(pod: Obj, node: Obj) -> list[str]:
+    """Return the names of the Pod's containers that the Node's runtime cannot create."""
     rejected = listed(node, REJECTED_IMAGES)
     return [one["name"] for one in pod["spec"]["containers"] if one.get("image") in rejected]
 

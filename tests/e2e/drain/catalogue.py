@@ -9,12 +9,14 @@ from collections.abc import Callable
 from typing import Final, TypeAlias
 
 from tests.e2e.drain.scene import Scene
-from tests.e2e.drain.scenes import drains, endings, rotations, untouched
+from tests.e2e.drain.scenes import drains, endings, moves, rotations, untouched
 
 Play: TypeAlias = Callable[[Scene], None]
 WITHOUT: Final[frozenset[Play]] = frozenset({rotations.a_rotation_without_the_webhook})
 """Those whose evictions don't pass through the webhook."""
 SCENES: Final[tuple[Play, ...]] = (
+    moves.a_night_without_the_registry,
+    moves.a_bad_image_is_repaired,
     rotations.a_rotation_with_the_webhook,
     rotations.a_rotation_without_the_webhook,
     rotations.karpenter_deletes_a_claim,
