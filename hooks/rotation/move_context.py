@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.failover import pods_kept_for_failover
-from hooks.rotation.checks.guards import objection_to_drain, successor_refusal
+from hooks.rotation.checks.guards import is_dead, objection_to_drain, successor_refusal
 from hooks.rotation.checks.pre_delete import Objection
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import add_clamped, format_go_duration
@@ -65,6 +65,11 @@ class MovingRotation(GovernedRotation):
     def has_failed(self) -> bool:
         """Whether a replacement Pod has been late, so that the move goes back."""
         return any(each.record.failed_at is not None for each in self.workloads)
+
+    @lazy
+    def has_no_way_back(self) -> bool:
+        """Whether the old node has failed, so that only its deletion can free its Pods."""
+        return self.move.returned is None and is_dead(self.reader, self.claim)
 
     @lazy
     def is_last_chance(self) -> bool:

@@ -244,7 +244,8 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
 
 
 def _may_delete_after_move(rotation: MovingRotation) -> bool:
-    return rotation.is_complete and rotation.last_objection is None
+    is_over = rotation.is_complete or rotation.has_no_way_back
+    return is_over and rotation.last_objection is None
 
 
 def _may_resume_delete(rotation: GovernedRotation) -> bool:

@@ -8,9 +8,8 @@ from typing import Any, Final
 from hooks.rotation.model.reasons import Reason
 from simulator.demo import manifests, schedule
 from simulator.demo.comparison import shop_pods, shop_workloads
-from simulator.verdict.budgets import budgets_kept
 from simulator.verdict.case import Case, Check
-from simulator.verdict.checks import ANSWERS, Violation, violations
+from simulator.verdict.checks import ALWAYS, ANSWERS, Violation, violations
 from simulator.verdict.history import Moment
 from simulator.verdict.lifecycle import nothing_left
 from simulator.verdict.operators import forbidden_stay, operators_marks_kept
@@ -98,8 +97,8 @@ def one_pod_came_back(case: Case) -> list[str]:
 
 
 _CHECKS: Final[tuple[Check, ...]] = (
+    *ALWAYS,
     one_pod_came_back,
-    budgets_kept,
     *ANSWERS,
     inside_the_windows,
     operators_marks_kept,

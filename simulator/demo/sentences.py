@@ -11,7 +11,6 @@ from hooks import names
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from simulator.demo.comparison import shop_pods
 from simulator.demo.manifests import BAD_IMAGE
 from simulator.demo.rows import Row
 from simulator.verdict.calls import SYNC_ERROR
@@ -143,7 +142,7 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
                 if missing
                 else f"The successor is Ready, so Karpenter now drains node {name}."
             )
-        elif is_spare(moment, known.pool) or _is_left_by_a_move(moment):
+        elif is_spare(moment, known.pool):
             yield f"The spare node {name} is deleted, because it is empty."
         elif _has_expired(claim, known.now):
             yield f"Node {name} expires, because it was not rotated in time."
@@ -153,14 +152,6 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
 
 def _is_moving(claim: Object | None) -> bool:
     return annotation(claim, names.STATE) == ClaimState.MOVING
-
-
-def _is_left_by_a_move(moment: Moment) -> bool:
-    """Return whether the NodeClaim is the successor of a move, and runs none of the shop's Pods."""
-    claims = moment.world["NodeClaim"].values()
-    successors = {annotation(claim, names.SURGE_CLAIM) for claim in claims if _is_moving(claim)}
-    used = {pod["spec"].get("nodeName") for pod in shop_pods(moment.world)}
-    return moment.change.name in successors and node_of(moment.change.object) not in used
 
 
 def _has_expired(claim: Object, now: datetime) -> bool:

@@ -15,6 +15,7 @@ from hooks.cluster.errors import (
     NotFound,
     NotServed,
     Refused,
+    TooManyRequests,
     Unavailable,
 )
 from hooks.cluster.responses import UNKNOWN_KIND_MESSAGE, error_of, json_object
@@ -44,7 +45,7 @@ def body(reason: str, details: dict[str, Any], message: str = "words\n of the se
         (415, body("UnsupportedMediaType", {}), Refused),
         (422, body("Invalid", {}), Refused),
         (410, body("Expired", {}), ListExpired),
-        (429, body("TooManyRequests", {}), Unavailable),
+        (429, body("TooManyRequests", {}), TooManyRequests),
         (500, body("InternalError", {}), Unavailable),
         (503, b"", Unavailable),
         (504, body("Timeout", {}), Unavailable),

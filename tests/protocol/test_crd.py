@@ -339,6 +339,7 @@ def test_the_status_has_the_fields_that_the_docs_name() -> None:
         "name",
         "nodeClaim",
         "phase",
+        "returnedNodes",
         "rotations",
         "verifying",
     ]

@@ -35,10 +35,13 @@ def is_halted(pool: Thing) -> bool:
 
 
 def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
-    """Return whether the Node is only closed, and a halt or a Job that still runs is the reason for that."""
+    """Return whether the Node is only closed, and a halt, a return or a running Job is the reason."""
     is_only_closed = host.note(names.CLOSED_AT) is not None and host.note(names.SURGE_FOR) is None
     if state.policy is None or not is_only_closed or host.note(names.CORDONED) is not None:
         return False
+    returns = json.loads(pool.note(names.RETURNS) or "{}").get("moves", ())
+    if any(each.get("faulty") == host.name for each in returns):
+        return True
     if is_halted(pool):
         # `synced` judges each Node that the halt adds to this list.
         is_faulty = host.name in json.loads(str(pool.note(names.VERIFICATION_FAILED))).get(

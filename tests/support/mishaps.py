@@ -182,7 +182,8 @@ class Run:
         self._happen()
         self.around.act()
         moved = self._version() != before
-        self.calm = 0 if moved or back < QUIET else self.calm + 1
+        # A sync that a fault has struck may have wanted to change something.
+        self.calm = 0 if moved or back < QUIET or strike else self.calm + 1
         self.cluster.now = later(self.cluster.now, 1 if moved else back)
 
     def to_the_end(self) -> None:

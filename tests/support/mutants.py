@@ -84,8 +84,8 @@ MUTANTS = (
             # A verification would be a valid reason for the successor to keep its markers.
             Substitution(
                 "hooks/rotation/state/annotations.py",
-                "changes[names.VERIFYING] = to_annotation(",
-                "_ = to_annotation(",
+                "changes |= begin_verification(lane, now)",
+                "pass",
             ),
             Substitution(
                 "hooks/rotation/steps/verify/lanes.py",
@@ -129,7 +129,7 @@ MUTANTS = (
         "the placeholder stays beside the drain",
         "one_new_node_each",
         (
-            Substitution("hooks/rotation/steps/drain.py", ", *_free_successor(rotation))", ")"),
+            Substitution("hooks/rotation/steps/drain.py", ", *free_successor(rotation))", ")"),
             Substitution(
                 "hooks/rotation/steps/drain.py",
                 "        Step.DELETE,\n        Reason.DRAIN_STARTED,\n",

@@ -31,6 +31,7 @@ UNTROUBLED = [
     one.name for one in every(NODEPOOL) if not one.troubles and "raises" not in one.expected
 ]
 AMONG_WRITES = {
+    "MoveStarted",
     "NodeReopened",
     "RotationCompleted",
     "RotationExpired",
@@ -179,6 +180,7 @@ def test_each_event_is_of_a_kind_and_type_that_the_names_know_and_all_are_seen()
 OUTCOMES = {
     "RotationCompleted": 'noderotation_completed_total{nodepool="api",outcome="success"}',
     "RotationFailed": 'noderotation_completed_total{nodepool="api",outcome="failure"}',
+    "MoveReturned": 'noderotation_completed_total{nodepool="api",outcome="failure"}',
     "RotationExpired": 'noderotation_completed_total{nodepool="api",outcome="expired"}',
     "ForcefulFallback": 'noderotation_forceful_fallback_total{nodepool="api"}',
 }

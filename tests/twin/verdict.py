@@ -127,7 +127,8 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
 
 def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
     closed = (node for node in run.before("Node", at) if _CLOSED in labels_of(node))
-    return {name_of(node) for node in closed if pool_of(node) == pool}
+    for_jobs = (node for node in closed if f"{_CLOSED}-for" not in annotations_of(node))
+    return {name_of(node) for node in for_jobs if pool_of(node) == pool}
 
 
 def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:

@@ -196,12 +196,19 @@ def _readiness_refusal(
     return None if lane.delete_decided else Reason.DECISION_MISSING
 
 
+def is_dead(reader: Reader, claim: Claim) -> bool:
+    """Return whether the NodeClaim's Node is gone or NotReady, so that no Pod can return to it."""
+    node = reader.node(claim.node_name)
+    return node is None or not node.ready
+
+
 def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) -> Reason | None:
     """Return why the old node is still needed as the way back, or None if the Pods are replaced."""
     move = claim.move
     if not isinstance(move, MoveState) or move.returned is not None or move.ended:
         return Reason.MOVING_PODS
-    if any(each.outstanding for each in read_progress(reader, move, claim.node_name, write.now)):
+    workloads = read_progress(reader, move, claim.node_name, write.now)
+    if any(each.outstanding for each in workloads) and not is_dead(reader, claim):
         return Reason.MOVING_PODS
     return successor_refusal(reader, write.pool, claim, move.successor)
 

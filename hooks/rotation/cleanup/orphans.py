@@ -50,7 +50,9 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     ]
     orphaned = [claim for claim in claims if is_orphaned_claim(claim, current_pool.lanes)]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
-    writes += [UndoRestarts(claim.node_name, obs.now) for claim in orphaned if claim.has_begun_move]
+    # The request alone must not name the Node whose restarts are undone.
+    moved = (reader.claim(claim.name) for claim in orphaned if claim.has_begun_move)
+    writes += [UndoRestarts(c.node_name, obs.now) for c in moved if c and c.has_begun_move]
     writes += [PatchClaim.of(obs.pool, claim, failed, anchored=False) for claim in orphaned]
     # Nodes are cleaned up without a log line. Each NodeClaim is logged as a warning, because noderotation
     # never leaves a NodeClaim in this state, even if it crashes.

@@ -60,6 +60,8 @@ class MoveState:
     """When all Pods had first been replaced. ``canarySoak`` counts from then."""
     returned: datetime | None = None
     """When the move began to go back, because a replacement Pod was late."""
+    has_faulty_successor: bool = False
+    """Whether the successor stays closed after the return, because its image or template may be bad."""
     ended: str = ""
     """The reason for which the move has ended without a deletion, or empty."""
     cause: str = ""
@@ -90,6 +92,8 @@ class Return:
     """When Karpenter expires the old node, or None if it never does."""
     drifted: bool = False
     """Whether the old node was Drifted."""
+    faulty: str = ""
+    """The name of the successor's Node, if it stays closed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -197,6 +197,11 @@ class Pod:
         return self.problem.partition(":")[0] not in STARTING_REASONS
 
     @property
+    def cannot_pull(self) -> bool:
+        """Whether a container waits because its image could not be pulled."""
+        return self.problem.startswith(("ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"))
+
+    @property
     def runs_to_completion(self) -> bool:
         """Whether the Pod is meant to finish, as the Pod of a Job or a CI runner is."""
         return self.controller_kind == "Job" or not (self.restarts_always or self.declines_wait)

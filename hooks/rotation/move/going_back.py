@@ -32,13 +32,19 @@ def with_failures(
     workloads: Sequence[Progress], patience: timedelta, now: datetime
 ) -> list[Progress]:
     """Return the workloads, with the time of the failure recorded for each one that has become late."""
-    result = []
-    for each in workloads:
-        record = each.record
-        if record.failed_at is None and each.is_late(patience, now):
-            record = replace(record, failed_at=now.replace(microsecond=0))
-        result.append(replace(each, record=record))
-    return result
+    return [_judged(each, now) if each.is_late(patience, now) else each for each in workloads]
+
+
+def _judged(late: Progress, now: datetime) -> Progress:
+    record = late.record
+    if record.failed_at is not None:
+        return late
+    if not late.has_all_replacements:
+        return replace(late, record=replace(record, failed_at=now.replace(microsecond=0)))
+    # A Pod that was not moved has failed, or a custom controller has scaled down. No return would help.
+    # The move continues once the lower number is stored.
+    smaller = record.workload._replace(ready=late.ready)
+    return replace(late, record=replace(record, workload=smaller))
 
 
 def failed_pods(workload: Progress) -> list[Pod]:
@@ -68,7 +74,12 @@ def pods_to_send_back(workload: Progress, now: datetime) -> list[Pod]:
     failed_at = workload.record.failed_at
     if failed_at is None or now - failed_at < _SCHEDULER_DELAY:
         return []
-    return failed_pods(workload) if is_on_its_way_back(workload, now) else []
+    pods = failed_pods(workload) if is_on_its_way_back(workload, now) else []
+    # A Pod serves between its crashes. The last such Pod of several stays until another one is back.
+    serving = [pod for pod in pods if pod.ready]
+    if serving and not workload.ready and workload.missing > 1:
+        pods.remove(serving[0])
+    return pods
 
 
 def nodes_to_close(
@@ -89,13 +100,23 @@ def nodes_to_close(
     closed += move.closed
     hosts = (pod.node_name for each in returning for pod in failed_pods(each))
     closed += (name for name in hosts if _is_in_a_nodepool(reader, name))
+    # The newest nodes have the most room.
+    existing = (claim for claim in claims if not claim.deleting)
+    newest_first = sorted(existing, key=lambda claim: (claim.created, claim.name), reverse=True)
     if old.drifted:
-        # These nodes have the change that the old node lacks. The newest ones have the most room.
-        changed = (claim for claim in claims if not claim.drifted and not claim.deleting)
-        newest_first = sorted(changed, key=lambda claim: (claim.created, claim.name), reverse=True)
+        # These nodes have the change that the old node lacks.
+        closed += (claim.node_name for claim in newest_first if not claim.drifted)
+    if any(pod.cannot_pull for each in returning for pod in failed_pods(each)):
+        # Only the old node is known to have the image.
         closed += (claim.node_name for claim in newest_first)
     others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]
     return tuple(others[:MAX_CLOSED_NODES])
+
+
+def awaits_another_return(reader: Reader, old: Claim) -> bool:
+    """Return whether another move has closed the old node, so that its Pods cannot come here instead."""
+    node = reader.node(old.node_name)
+    return node is not None and node.closed_for not in {None, old.name}
 
 
 def _is_in_a_nodepool(reader: Reader, name: str) -> bool:

@@ -58,7 +58,7 @@ class Progress:
     def outstanding(self) -> int:
         """The number of replacement Pods that the move is waiting for."""
         # During the rollout no Pod is missing, because the old Pod runs until the new one is available.
-        has_second_pod = self.is_restarted and bool(self.working or self.failing)
+        has_second_pod = self.is_restarted and bool(self.failing)
         return max(self.missing, int(has_second_pod))
 
     @property
@@ -73,11 +73,25 @@ class Progress:
         # A workload that keeps getting new Ready Pods is not stuck, for example in its own rolling update.
         successes = (p.ready_since for p in self.working if isinstance(p.ready_since, datetime))
         waited = now - max((self.record.since, *successes))
-        if waited > seconds(self.record.limit) + seconds(self.record.grace):
+        limit = seconds(self.record.limit)
+        if waited > limit + seconds(self.record.grace):
+            return True
+        # A StatefulSet creates the new Pod only when the old one has stopped.
+        is_stateful = self.record.workload.kind == "StatefulSet"
+        if (
+            is_stateful
+            and waited > limit
+            and any(not is_newer(p, now - limit) for p in self.failing)
+        ):
             return True
         # The time beyond `patience` is for Pods that start or stop slowly, not for Pods that report an error.
         broken = [pod for pod in self.failing if pod.has_start_error or is_restarting(pod, now)]
         return waited > patience and any(not is_newer(pod, now - patience) for pod in broken)
+
+    @property
+    def has_all_replacements(self) -> bool:
+        """Whether a new Pod works for each Pod that has left, so that any shortage has another cause."""
+        return not self.failing and len(self.working) >= self.record.pods - self.record.left
 
     def is_refused_for(self, span: timedelta, now: datetime) -> bool:
         """Return whether the workload's evictions have had no effect for longer than ``span``."""
@@ -116,7 +130,21 @@ def is_working(pod: Pod, move: MoveState, now: datetime) -> bool:
 
 def read_progress(reader: Reader, move: MoveState, old_node: str, now: datetime) -> list[Progress]:
     """Return the state of each workload of the move. Raise ReadError if a workload cannot be read."""
-    return [_read_workload(reader, move, each, old_node, now) for each in move.workloads]
+    workloads = [_read_workload(reader, move, each, old_node, now) for each in move.workloads]
+    if all(map(_is_same_wait, move.workloads, (each.record for each in workloads))):
+        return workloads
+    # Workloads can share a PodDisruptionBudget, so a refusal counts only while the whole move stands still.
+    return [_with_refusal_from(now, each) for each in workloads]
+
+
+def _is_same_wait(before: MovingWorkload, after: MovingWorkload) -> bool:
+    return (before.left, before.awaits_replacement) == (after.left, after.awaits_replacement)
+
+
+def _with_refusal_from(now: datetime, progress: Progress) -> Progress:
+    if progress.record.since is None or progress.outstanding or progress.is_restarted:
+        return progress
+    return replace(progress, record=replace(progress.record, since=now.replace(microsecond=0)))
 
 
 def _read_workload(
@@ -155,13 +183,12 @@ def _is_restarted(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> bo
 
 def _with_timer(progress: Progress, now: datetime) -> MovingWorkload:
     """Return the workload's record with its current wait. Each Pod that leaves starts the wait again."""
-    record = progress.record
-    left = len(progress.to_move)
-    awaits_replacement = progress.outstanding > 0
+    record = replace(
+        progress.record, left=len(progress.to_move), awaits_replacement=progress.outstanding > 0
+    )
     since = record.since
-    is_same_wait = left == record.left and awaits_replacement == record.awaits_replacement
-    if not is_same_wait or progress.is_done:
+    if not _is_same_wait(progress.record, record) or progress.is_done:
         since = None
-    if since is None and (awaits_replacement or progress.is_restarted):
+    if since is None and (record.awaits_replacement or progress.is_restarted):
         since = now.replace(microsecond=0)
-    return replace(record, left=left, since=since, awaits_replacement=awaits_replacement)
+    return replace(record, since=since)

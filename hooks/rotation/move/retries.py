@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Final
 
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -38,7 +38,7 @@ def next_attempt_at(timetable: Timetable, claim: Claim, returns: Sequence[Return
     calendar = timetable.calendar
     failed_at = max(each.at for each in returns)
     last = last_start(timetable.policy, claim)
-    last_window_opens = calendar.last_window(last)[0] if last < calendar.end else ALWAYS
+    last_window_opens = calendar.last_window(last)[0] if last < calendar.end else NEVER
     if last_window_opens <= failed_at:
         return calendar.window_over(failed_at)
     if len(returns) >= MAX_ATTEMPTS:

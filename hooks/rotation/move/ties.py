@@ -23,7 +23,8 @@ def tied_pods(reader: Reader, on_node: Iterable[Pod]) -> frozenset[str]:
 def _tied_by_affinity(pods: Sequence[Pod]) -> Iterator[Pod]:
     for pod in pods:
         for term in hostname_terms(pod.affinity):
-            partners = [p for p in pods if p is not pod and term_matches_pod(term, p, doubt=True)]
+            # A Pod can be its own partner. The graceful drain's second Pod would have to run beside it.
+            partners = [p for p in pods if term_matches_pod(term, p, doubt=True)]
             if partners:
                 yield from (pod, *partners)
 

@@ -35,9 +35,29 @@ def describe_failure(reader: Reader, late: Sequence[Progress], now: datetime) ->
     sentences = [f"The new Pod of {workload.title} was not Ready{where} after {waited}."]
     if cause := quote_cause(reader, workload, first.failing):
         sentences.append(f"{cause}.")
+    if advice := _advise(reader, first):
+        sentences.append(advice)
     if len(late) > 1:
         sentences.append(f"In all, {len(late)} workloads were late.")
     return " ".join(sentences)
+
+
+def _advise(reader: Reader, late: Progress) -> str:
+    """Return what the user must do if the workload's own settings are in the way, or ""."""
+    if not late.missing:
+        has_error = any(pod.has_start_error or pod.restarts for pod in late.failing)
+        return (
+            ""
+            if has_error
+            else "If its Pods cannot overlap, give the Deployment the strategy Recreate."
+        )
+    for pod in late.failing:
+        if budgets := refusing_budgets(pod, budgets_of(reader, (pod,))):
+            return (
+                f"PodDisruptionBudget {budgets[0].name} keeps Pod {pod.key} from going back. Delete the"
+                " Pod, and set unhealthyPodEvictionPolicy: AlwaysAllow."
+            )
+    return ""
 
 
 def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Container[str]) -> str:

@@ -76,14 +76,20 @@ def reserve_workloads(lane: Lane, workloads: frozenset[str]) -> Changes:
     )
 
 
+def begin_verification(lane: Lane, now: datetime) -> Changes:
+    """Return the NodePool annotation changes that begin to await the workloads of the lane's rotation."""
+    # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
+    # kept, because no verification would ever time out if each replaced the last.
+    if lane.moving is None or lane.pending_verification is not None:
+        return {}
+    return {names.VERIFYING: to_annotation(replace(lane.moving, completed=now))}
+
+
 def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) -> Changes:
     """Return the NodePool annotation changes that end a successful rotation and record ``now`` as its end."""
     # Recording the time starts the cooldown, which is the pause before the next rotation.
     changes = clear_rotation(lane) | {names.LAST_ROTATION_AT: format_timestamp(now)}
-    # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
-    # kept, because no verification would ever time out if each replaced the last.
-    if lane.moving is not None and lane.pending_verification is None:
-        changes[names.VERIFYING] = to_annotation(replace(lane.moving, completed=now))
+    changes |= begin_verification(lane, now)
     # The `last-workloads` annotation remembers which workloads had Pods on the old node, so that later
     # rotations can wait for them. It is needed only during a verification or a cooldown, or if the policy
     # allows deleting a node before the new node is ready.

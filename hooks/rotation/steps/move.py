@@ -12,11 +12,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.closing import can_spare_node
 from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.checks.rounds import pods_of_later_rounds
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY, Decision, LogLine, Step
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.pods import Pod
@@ -33,6 +35,7 @@ from hooks.rotation.model.writes import (
 from hooks.rotation.move import going_back, pace
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.plan import plan_workloads
+from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.wording import describe_failure, describe_wait
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.reports.events import attempt_event, with_period
@@ -159,20 +162,29 @@ def go_back(rotation: MovingRotation) -> Decision:
     move = rotation.move
     if move.returned is None:
         late = [each for each in workloads if each.record.failed_at is not None]
-        cause = describe_failure(rotation.reader, late, now)
-        move = replace(move, returned=now.replace(microsecond=0), cause=cause)
+        move = replace(
+            move,
+            returned=now.replace(microsecond=0),
+            cause=describe_failure(rotation.reader, late, now),
+            has_faulty_successor=_should_close_successor(rotation, late),
+        )
+    # Returns take turns, because each closes the old nodes of the others.
+    must_wait = going_back.awaits_another_return(rotation.reader, claim)
+    returning = () if must_wait else workloads
     claims = rotation.view.obs.claims
     move = replace(
         move,
         workloads=tuple(each.record for each in workloads),
         awaited=f"the failed Pods to return to Node {claim.node_name}",
-        closed=going_back.nodes_to_close(rotation.reader, move, workloads, claim, claims, now),
+        closed=going_back.nodes_to_close(rotation.reader, move, returning, claim, claims, now),
     )
     writes = (*_store(rotation, move), *_close(rotation, move), *reopen_old_node(rotation))
     if any(each.is_restarted for each in workloads):
         writes += (UndoRestarts(claim.node_name, now),)
-    if is_return_recorded(rotation.pool, claim.name, move):
-        for each in workloads:
+    # The scheduler must have seen the taints before it places a Pod again.
+    is_prepared = move.closed == rotation.move.closed
+    if is_prepared and is_return_recorded(rotation.pool, claim.name, move):
+        for each in returning:
             pods = going_back.pods_to_send_back(each, now)
             writes += _evict(rotation, move, pods, len(pods))
     event = returned_event(rotation, move)
@@ -188,6 +200,17 @@ def go_back(rotation: MovingRotation) -> Decision:
     )
 
 
+def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) -> bool:
+    """Return whether a Pod has failed on an untested successor that the NodePool can spare."""
+    hosts = {pod.node_name for each in late for pod in each.failing}
+    verification = rotation.lane.moving
+    successor = rotation.view.claim_named(rotation.claim.surge_claim)
+    if verification is None or not verification.tests_revision or successor is None:
+        return False
+    candidate = rotation.governed.candidate(rotation.reader, successor, Mode.SURGE)
+    return rotation.move.successor in hosts and can_spare_node(candidate)
+
+
 def reopen_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
     """Return the writes that let the old Node take Pods and traffic again. It keeps ``do-not-disrupt``."""
     name = rotation.claim.node_name
@@ -195,7 +218,8 @@ def reopen_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
     writes: tuple[Write, ...] = ()
     if node is None or unprotect_change(node, keep=True) is not None:
         writes += (UnprotectNode(name, rotation.claim.name, keep=True),)
-    if node is None or node.closed:
+    # A Node that another move has closed is reopened when that move no longer lists it.
+    if node is None or (node.closed and node.closed_for is None):
         writes += (ReopenNode(name),)
     return writes
 

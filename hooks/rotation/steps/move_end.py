@@ -19,6 +19,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import UndoRestarts, Write
 from hooks.rotation.move_context import Ending, MovingRotation
 from hooks.rotation.state.annotations import (
+    begin_verification,
     clear_delete_decision,
     clear_rotation,
     record_attempt_end,
@@ -45,7 +46,8 @@ _MAX_QUOTE_LENGTH: Final = 64
 def stop_move(rotation: MovingRotation) -> Decision:
     """Record why the move ends, so that no further Pod is evicted, and reopen the old node."""
     reason, cause = rotation.ending or _ending_of(rotation)
-    ended = replace(rotation.move, ended=reason.value, cause=cause, awaited="")
+    workloads = tuple(each.record for each in rotation.workloads) or rotation.move.workloads
+    ended = replace(rotation.move, workloads=workloads, ended=reason.value, cause=cause, awaited="")
     withdrawal = withdraw_move(rotation)
     record = rotation.patch({names.MOVE: to_annotation(ended)})
     return replace(withdrawal, detail=reason.value, writes=(record, *withdrawal.writes))
@@ -78,7 +80,18 @@ def end_move(rotation: GovernedRotation) -> Decision:
         ending = postpone_attempt(rotation, reason, text, needs_successor=False)
     else:
         ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup)
-    return replace(ending, step=Step.END_MOVE, writes=(*_undo(rotation), *ending.writes))
+    annotations = dict(ending.annotations)
+    if _leaves_pods_on_their_way(claim.move):
+        # Nothing sends these Pods back, so their failure must be noticed as after a drain.
+        annotations |= begin_verification(rotation.lane, rotation.now)
+    writes = (*_undo(rotation), *ending.writes)
+    return replace(ending, step=Step.END_MOVE, writes=writes, annotations=annotations)
+
+
+def _leaves_pods_on_their_way(move: MoveState | Malformed | None) -> bool:
+    if not isinstance(move, MoveState) or move.returned is not None:
+        return False
+    return any(each.awaits_replacement for each in move.workloads)
 
 
 def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decision:

@@ -65,6 +65,7 @@ def _returns_in_progress(view: View) -> Iterator[Return]:
                 cause=move.cause,
                 expires=storable_deadline(claim, view.now),
                 drifted=claim.drifted,
+                faulty=move.successor if move.has_faulty_successor else "",
             )
 
 
@@ -88,8 +89,9 @@ def reopen_after_moves(view: View) -> Upkeep:
     The move may belong to another NodePool, or may have ended in any way.
     """
     writes = []
+    faulty = () if view.pool.deleting else {each.faulty for each in view.pool.returns.moves}
     for node in view.obs.nodes:
-        if node.closed_for is not None:
+        if node.closed_for is not None and node.name not in faulty:
             with suppress(ReadError):
                 if not _keeps_closed(view.reader.claim(node.closed_for), node):
                     writes.append(ReopenNode(node.name))

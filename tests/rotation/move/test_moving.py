@@ -224,8 +224,8 @@ def test_another_workload_scouts_if_the_best_one_is_refused() -> None:
     assert remaining_old_nodes(run) == []
 
 
-def hang_one(it: App) -> None:
-    pod = deepcopy(it.pods()[-1])
+def hang_one(it: App, chosen: Object | None = None) -> None:
+    pod = deepcopy(chosen or it.pods()[-1])
     it.annotate(pod, READY_AFTER, "never")
     unready(pod, it.now())
     it.api.patch("Pod", name_of(pod), {"status": pod["status"]}, it.name, "status")

@@ -68,7 +68,7 @@ BROKEN_PROMISES = (
         "under a freeze a surge waits",
         "holds_are_kept",
         "rotation/checks/guards",
-        "isinstance(pool.freeze, Malformed) or now < pool.freeze",
+        "pool.is_frozen(write.now)",
         "False",
     ),
     _without(
