@@ -209,5 +209,10 @@ def _is_only_told(write: Json) -> bool:
 
 def test_no_other_write_comes_after_what_is_only_told() -> None:
     for fixture in every(NODEPOOL):
-        after = [_is_only_told(write) for write in fixture.expected["writes"]]
-        assert after == sorted(after), fixture.name
+        writes = fixture.expected["writes"]
+        # The response to a refused write is a second decision, which begins with its Warning.
+        reasons = [write.get("reason") for write in writes]
+        second = reasons.index("WriteRefused") if "WriteRefused" in reasons else len(writes)
+        for of_one_decision in (writes[:second], writes[second:]):
+            after = [_is_only_told(write) for write in of_one_decision]
+            assert after == sorted(after), fixture.name
