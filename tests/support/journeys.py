@@ -296,7 +296,15 @@ TOLD: Final = (
         scene.idle,
         (*on(ANCHORED, brings(wanted=False)), *on(listed, unplaced, wait(3)), *on(FAILED, suspend)),
     ),
-    Journey("the placeholder is refused", scene.idle, (*on(ANCHORED, deny), *on(FAILED, suspend))),
+    Journey(
+        "the placeholder is refused",
+        scene.idle,
+        (
+            *on(ANCHORED, deny),
+            *on(announced(Reason.SURGE_NOT_CREATED), wait(300)),
+            *on(FAILED, suspend),
+        ),
+    ),
     Journey(
         "the drain is stuck",
         scene.idle,

@@ -87,6 +87,10 @@ def test_a_repeated_request_tells_and_counts_nothing(name: str) -> None:
     events, counted = _events(live), counters(hook)
     with capture_logs() as lines:
         hook(fixture.body, deadline=0.0)
+    # A move counts its Pods again, so the second sync reports the progress that an eviction has made.
+    if any("evict" in write for write in fixture.expected["writes"]):
+        detail = fixture.expected["decision"]["detail"]
+        lines = [e for e in lines if e["event"] != "moving pods" or e["detail"] == detail]
     assert (lines, _events(live), counters(hook)) == ([], events, counted)
 
 
