@@ -77,16 +77,13 @@ class Progress:
         if waited > limit + seconds(self.record.grace):
             return True
         # A StatefulSet creates the new Pod only when the old one has stopped.
-        is_stateful = self.record.workload.kind == "StatefulSet"
-        if (
-            is_stateful
-            and waited > limit
-            and any(not is_newer(p, now - limit) for p in self.failing)
+        if self.record.workload.kind == "StatefulSet" and _has_had(
+            limit, self.failing, waited, now
         ):
             return True
         # The time beyond `patience` is for Pods that start or stop slowly, not for Pods that report an error.
         broken = [pod for pod in self.failing if pod.has_start_error or is_restarting(pod, now)]
-        return waited > patience and any(not is_newer(pod, now - patience) for pod in broken)
+        return _has_had(patience, broken, waited, now)
 
     @property
     def has_all_replacements(self) -> bool:
@@ -98,6 +95,11 @@ class Progress:
         if self.record.since is None or self.outstanding:
             return False
         return now - self.record.since > span
+
+
+def _has_had(span: timedelta, pods: Sequence[Pod], waited: timedelta, now: datetime) -> bool:
+    """Return whether both the wait and the life of one of the Pods have lasted longer than ``span``."""
+    return waited > span and any(not is_newer(pod, now - span) for pod in pods)
 
 
 def seconds(stored: int) -> timedelta:

@@ -45,12 +45,9 @@ def describe_failure(reader: Reader, late: Sequence[Progress], now: datetime) ->
 def _advise(reader: Reader, late: Progress) -> str:
     """Return what the user must do if the workload's own settings are in the way, or ""."""
     if not late.missing:
-        has_error = any(pod.has_start_error or pod.restarts for pod in late.failing)
-        return (
-            ""
-            if has_error
-            else "If its Pods cannot overlap, give the Deployment the strategy Recreate."
-        )
+        if any(pod.has_start_error or pod.restarts for pod in late.failing):
+            return ""
+        return "If its Pods cannot overlap, give the Deployment the strategy Recreate."
     for pod in late.failing:
         if budgets := refusing_budgets(pod, budgets_of(reader, (pod,))):
             return (
