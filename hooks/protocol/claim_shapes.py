@@ -54,6 +54,7 @@ class ClaimAnnotations(TypedDict, total=False):
     move: Annotated[str, Field(alias=names.MOVE)]
     round_divisor: Annotated[str, Field(alias=names.ROUND_DIVISOR)]
     failure_cause: Annotated[str, Field(alias=names.FAILURE_CAUSE)]
+    moved_in_vain: Annotated[str, Field(alias=names.MOVED_IN_VAIN)]
     due: Annotated[str, Field(alias=names.DUE)]
 
 

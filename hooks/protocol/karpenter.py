@@ -187,6 +187,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         move=parse_record(MoveState, annotations.get("move")),
         round_divisor=round_divisor if isinstance(round_divisor, int) and round_divisor else 1,
         failure_cause=annotations.get("failure_cause", ""),
+        moved_in_vain=annotations.get("moved_in_vain") == names.TRUE,
         due_requested=annotations.get("due") == names.TRUE,
     )
 

@@ -79,6 +79,7 @@ class Claim:
     move: MoveState | Malformed | None = None
     round_divisor: int = 1
     failure_cause: str = ""
+    moved_in_vain: bool = False
     due_requested: bool = False
     # The next six fields are set only if the NodeClaim was read from the API server. They are empty if the
     # NodeClaim came from Metacontroller's request.
@@ -115,6 +116,11 @@ class Claim:
     def has_begun_move(self) -> bool:
         """Whether the current attempt has begun to move the node's Pods, even if its record is damaged."""
         return self.state is ClaimState.MOVING or self.move is not None
+
+    @property
+    def has_moved_pods(self) -> bool:
+        """Whether the current attempt has taken Pods off the node."""
+        return isinstance(self.move, MoveState) and self.move.moved_pods > 0
 
     @property
     def is_moving(self) -> bool:

@@ -75,6 +75,9 @@ class Timetable:
         end = backoff_end(self.policy, claim)
         if not isinstance(claim.failed_at, datetime):
             return end
+        # Consolidation may have put the Pods back, so each retry would disrupt them twice more.
+        if claim.moved_in_vain:
+            end = max(end, self.calendar.window_over(claim.failed_at))
         paused = add_clamped(claim.failed_at, max(failure_pause(self.policy), _MIN_RETRY_PAUSE))
         opens, _ = self.calendar.last_window(last_start(self.policy, claim))
         return min(end, max(paused, opens))

@@ -35,6 +35,7 @@ ATTEMPT_KEYS: Final = (
     names.MOVE,
     names.ROUND_DIVISOR,
     names.FAILURE_CAUSE,
+    names.MOVED_IN_VAIN,
 )
 """The annotations of a NodeClaim that are removed when an attempt ends."""
 _DELETE_DECISION_KEYS: Final = (

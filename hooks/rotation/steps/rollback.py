@@ -219,6 +219,8 @@ def fail_attempt(
     }
     if not _failed_for_capacity(rotation):
         changes[names.OTHER_FAILURES] = str(min(claim.other_failures + 1, retry_count))
+    if claim.has_moved_pods:
+        changes[names.MOVED_IN_VAIN] = names.TRUE
     failed_pull = rotation.failed_pull
     if failed_pull is not None:
         changes[names.PRE_PULL] = to_annotation(replace(failed_pull, pulled=()))
@@ -391,7 +393,11 @@ def _placeholder_never_created(rotation: GovernedRotation) -> bool:
 def _failure_line(
     rotation: GovernedRotation, announce: EmitEvent, why: str, count: int, at: datetime
 ) -> LogLine:
-    failed = replace(rotation.claim, state=ClaimState.FAILED, failed_at=at, retry_count=count)
+    claim = rotation.claim
+    in_vain = claim.moved_in_vain if claim.state is ClaimState.FAILED else claim.has_moved_pods
+    failed = replace(
+        claim, state=ClaimState.FAILED, failed_at=at, retry_count=count, moved_in_vain=in_vain
+    )
     until = rotation.governed.situation.timetable.retry_at(failed)
     fields: tuple[tuple[str, LogValue], ...] = (
         ("why", why),

@@ -166,6 +166,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "frozen-attempt",
             "waited-attempt",
             "failure-cause",
+            "moved-in-vain",
             "failovers",
             "longest-grace",
             "larger-node",

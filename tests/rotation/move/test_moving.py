@@ -271,11 +271,25 @@ def test_a_pod_that_the_last_chance_forces_does_not_hold_up_the_move() -> None:
     assert run.messages("LastChance")
 
 
-def test_a_refused_pod_stops_the_move_and_its_restart_is_undone() -> None:
+def _no_second_pod(name: str) -> Arrival:
     def quota(it: App) -> None:
         it.create("v1", "ResourceQuota", {"hard": {"pods": "1"}}, name="one-pod")
 
-    run = night(service("single"), Arrival("single", quota, 20 * MINUTE), until=HOUR + 30 * MINUTE)
+    return Arrival(name, quota, 20 * MINUTE)
+
+
+def test_a_move_that_has_failed_after_evictions_is_not_repeated_in_the_same_window() -> None:
+    run = night(service("single"), _no_second_pod("single"), service("web", 2), until=26 * HOUR)
+    assert [at.day - OPENS.day for at in events(run, "RotationFailed")] == [0, 1]
+
+
+def test_a_move_that_has_failed_without_an_eviction_is_repeated_after_its_back_off() -> None:
+    run = night(service("single"), _no_second_pod("single"), until=3 * HOUR)
+    assert len(events(run, "RotationFailed")) == 2
+
+
+def test_a_refused_pod_stops_the_move_and_its_restart_is_undone() -> None:
+    run = night(service("single"), _no_second_pod("single"), until=HOUR + 30 * MINUTE)
     assert "could not start a second Pod" in run.messages("RotationFailed")[0]
     assert "exceeded quota" in run.messages("RotationFailed")[0]
     assert hosts(run, "single") == old_nodes(run)
