@@ -3,7 +3,8 @@
 The scheduler prefers the emptiest node, which is the successor whose placeholder Pod was deleted last. A Pod
 of an earlier drain that lands there can leave a larger Pod without a node. Most Pods are recreated at once.
 But the graceful drain first starts a rollout for a single replica, and a StatefulSet waits for its old Pod
-to stop. A drain with such Pods therefore gets a short head start.
+to stop. A drain with such Pods therefore gets a short head start. Every move gets one, because it
+evicts its first Pods only in the sync after it has begun.
 """
 
 from __future__ import annotations
@@ -11,7 +12,10 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.candidate import Running, Situation
+from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
+from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.records import Workload
 
@@ -21,22 +25,25 @@ MAX_WAIT: Final = timedelta(seconds=15)
 
 
 def end_of_head_start(situation: Situation) -> datetime | None:
-    """Return until when the lane puts off its delete for a drain that has just begun, or None."""
+    """Return until when the lane keeps its placeholder for a drain or move that has just begun, or None."""
     now = situation.now
     decided = situation.lane.draining_at
     if not isinstance(decided, datetime) or abs(now - decided) >= MAX_WAIT:
         return None
-    beginnings = (
-        # The request can show the state before it shows the deletion.
-        other.claim.deleting_since or now
-        for other in situation.running
-        if other.claim.state is ClaimState.DRAINING
-        and other.lane.moving is not None
-        and any(map(_is_recreated_late, other.lane.moving.workloads))
-    )
-    return max(
-        (min(at, now) + HEAD_START for at in beginnings if now - at < HEAD_START), default=None
-    )
+    ends = (_end_of_own_head_start(other, now) for other in situation.running)
+    return max((end for end in ends if end > now), default=None)
+
+
+def _end_of_own_head_start(rotation: Running, now: datetime) -> datetime:
+    claim = rotation.claim
+    if isinstance(claim.move, MoveState):
+        return min(claim.move.started, now) + SHORT_RESYNC_DELAY + HEAD_START
+    if claim.state is not ClaimState.DRAINING or rotation.lane.moving is None:
+        return ALWAYS
+    if not any(map(_is_recreated_late, rotation.lane.moving.workloads)):
+        return ALWAYS
+    # The request can show the state before it shows the deletion.
+    return min(claim.deleting_since or now, now) + HEAD_START
 
 
 def _is_recreated_late(workload: Workload) -> bool:

@@ -9,7 +9,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime
 
-from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
@@ -79,8 +79,12 @@ def _is_ready_to_delete(obs: Observation, lane: Lane) -> bool:
 def must_end_sync(turn: Observation, decision: Decision) -> bool:
     """Return whether the sync must respond to Metacontroller before it processes any further rotation.
 
-    This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node.
+    This is true if ``decision`` deletes the old node while a placeholder Pod still occupies the new node,
+    or if it begins a move.
     """
+    # The other lanes must see the move before they decide, so that they give it a head start.
+    if decision.step is Step.BEGIN_MOVE:
+        return True
     # If the hook server fails to delete the placeholder Pod, Metacontroller does it after the response, which
     # must not be delayed. Otherwise the evicted Pods would find no capacity on the new node. They would
     # preempt the placeholder Pod of any rotation, and Karpenter would provision an extra node.

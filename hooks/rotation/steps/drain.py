@@ -59,12 +59,19 @@ MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}
 """The annotation change that marks a NodeClaim ``draining`` just before noderotation deletes it."""
 
 
+def await_head_start(rotation: GovernedRotation) -> Decision | None:
+    """Return the decision to keep the placeholder Pod until another lane's Pods are scheduled, or None."""
+    until = end_of_head_start(rotation.governed.situation)
+    if until is None:
+        return None
+    waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)
+    return replace(waiting, resync_after=delay_until_next_sync(rotation.now, until))
+
+
 def delete(rotation: GovernedRotation) -> Decision:
     """Delete the old NodeClaim and the placeholder Pod, because the new node is ready."""
-    until = end_of_head_start(rotation.governed.situation) if rotation.claim.move is None else None
-    if until:
-        waiting = rotation.view.stop(Reason.OTHER_SURGES_FIRST)
-        return replace(waiting, resync_after=delay_until_next_sync(rotation.now, until))
+    if rotation.claim.move is None and (waiting := await_head_start(rotation)):
+        return waiting
     # The decision omits the placeholder Pod, so the Pod is deleted now and not at the end of the drain.
     # Karpenter immediately provisions capacity for the Pods of a node that is being deleted, and does not
     # consider preemption. If the placeholder Pod stayed, Karpenter would launch an extra node.

@@ -43,7 +43,7 @@ from hooks.rotation.reports.move_events import move_started_event, returned_even
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps.deregistration import skipped_wait_events
-from hooks.rotation.steps.drain import free_successor
+from hooks.rotation.steps.drain import await_head_start, free_successor
 from hooks.rotation.steps.protect import protect, protect_successor
 
 _USUAL_START_TIME: Final = timedelta(minutes=1)
@@ -56,6 +56,8 @@ _MAX_REFUSALS: Final = 3
 
 def begin_move(rotation: GovernedRotation) -> Decision:
     """Record the workloads to move, and free the successor for them. A later sync evicts the first Pods."""
+    if waiting := await_head_start(rotation):
+        return waiting
     reader = rotation.reader
     now = rotation.now
     failed = {key for pool in reader.pools() for r in pool.returns.moves for key in r.workloads}

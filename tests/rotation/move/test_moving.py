@@ -256,9 +256,9 @@ def test_a_pod_that_karpenter_alone_would_not_force_is_not_forced_after_a_move()
         it.budget(maxUnavailable=1)
 
     closing = Arrival("unmoved", close_for_a_while, 40 * MINUTE)
-    run = night(service("web", 2), Arrival("unmoved", unmoved, ZERO), closing, until=5 * HOUR)
+    run = night(service("web", 2), Arrival("unmoved", unmoved, ZERO), closing, until=26 * HOUR)
     assert "the old node cannot be drained" in run.messages("RotationFailed")[0]
-    assert run.drains[-1].at > OPENS + 3 * HOUR
+    assert run.drains[-1].at > OPENS + 24 * HOUR
     assert (measure(run)[FORCED], remaining_old_nodes(run)) == (0, [])
 
 
@@ -344,7 +344,10 @@ def test_a_primary_whose_database_does_not_fail_over_keeps_its_node() -> None:
 
 def test_several_lanes_move_their_pods_at_the_same_time() -> None:
     run = night(*on_own_nodes(3), like=with_features(surge={"parallelism": 3}))
-    assert max(events(run, "MoveStarted")) < min(drain.at for drain in run.drains)
+    starts = sorted(events(run, "MoveStarted"))
+    # Otherwise the Pods of one move could take the capacity that the next move needs.
+    assert [later - earlier >= 4 * SECOND for earlier, later in pairwise(starts)] == [True, True]
+    assert max(starts) < min(drain.at for drain in run.drains)
     assert (seconds_down(run), remaining_old_nodes(run), len(run.lives("NodeClaim"))) == (0, [], 6)
 
 
