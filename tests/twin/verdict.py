@@ -23,6 +23,7 @@ from tests.twin.move_rules import (
     waits_after_returns,
 )
 from tests.twin.timeline import (
+    DO_NOT_DISRUPT,
     LASTING,
     Drain,
     Move,
@@ -80,7 +81,8 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
     for stop in (stop for stop in ours.stops if stop.forced):
         drain = stop.by
         if isinstance(drain, Move):
-            yield f"{stop} was evicted in spite of its do-not-disrupt"
+            if not _is_failed_replacement(stop, drain):
+                yield f"{stop} was evicted in spite of its do-not-disrupt"
             continue
         if not drain.rotated:
             continue
@@ -92,6 +94,13 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
         # A Pod that is not Ready never blocks its own node, so it gets no Warning.
         if foreseen and is_serving(stop.pod) and not named:
             yield f"{stop} was forced, and no Warning named it"
+
+
+def _is_failed_replacement(stop: Stop, move: Move) -> bool:
+    """Return whether a return has evicted an unready Pod whose ``do-not-disrupt`` is only a duration."""
+    is_new = time_of(stop.pod) >= move.at.replace(microsecond=0)
+    is_timed = annotations_of(stop.pod)[DO_NOT_DISRUPT] != "true"
+    return move.returned is not None and is_new and is_timed and not is_serving(stop.pod)
 
 
 def _was_lasting(run: Timeline, stop: Stop, drain: Drain) -> bool:

@@ -112,6 +112,12 @@ def is_only_target_in_pool(reader: Reader, claim: Claim) -> bool:
     return not any(map(_is_in_load_balancers, others))
 
 
+def why_node_is_needed(reader: Reader, node: Node) -> str:
+    """Return the clause that names a Service whose only working target is the Node, or else ""."""
+    obstacle = _find_obstacle(reader, node, None)
+    return "" if obstacle is None or obstacle.unreadable else obstacle.skipped
+
+
 def _find_obstacle(reader: Reader, node: Node, recently: datetime | None) -> Deregistration | None:
     """Return what happens instead if a Service may need the Node in its load balancer, or else None.
 

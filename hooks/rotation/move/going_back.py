@@ -100,8 +100,10 @@ def nodes_to_close(
     closed += move.closed
     hosts = (pod.node_name for each in returning for pod in failed_pods(each))
     closed += (name for name in hosts if _is_in_a_nodepool(reader, name))
+    # Karpenter launches a later node for a Pod that has found no room. Closing it would cause the next one.
+    failed_at = max(each.record.failed_at or now for each in returning)
+    existing = (claim for claim in claims if not claim.deleting and claim.created <= failed_at)
     # The newest nodes have the most room.
-    existing = (claim for claim in claims if not claim.deleting)
     newest_first = sorted(existing, key=lambda claim: (claim.created, claim.name), reverse=True)
     if old.drifted:
         # These nodes have the change that the old node lacks.

@@ -6,6 +6,9 @@ records the decision, which only a hook response that Metacontroller has applied
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from hooks import names
 from hooks.rotation.health.recovery import is_newer
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
@@ -54,6 +57,9 @@ def is_return_recorded(pool: Pool, claim: str, move: MoveState) -> bool:
 def may_evict(write: EvictPods, old_node: str, uid: str, pod: Pod) -> bool:
     """Return whether ``pod``, as it is now, is still the Pod with this UID that the move may evict."""
     move = write.move
+    # Every new Pod of such a workload is protected for that duration, so none could ever be sent back.
+    if move.returned is not None and not pod.ready and pod.do_not_disrupt != names.TRUE:
+        pod = replace(pod, do_not_disrupt=None)
     if pod.uid != uid or not may_be_evicted(pod, write.now):
         return False
     if move.returned is None:

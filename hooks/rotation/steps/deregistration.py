@@ -12,6 +12,7 @@ from hooks.rotation.checks.deregistration import (
     Deregistration,
     is_only_target_in_pool,
     plan_deregistration,
+    why_node_is_needed,
 )
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.durations import format_timestamp
@@ -51,6 +52,24 @@ def _must_return(rotation: GovernedRotation) -> bool:
         return True
     has_successor = rotation.not_up_reason is None
     return not has_successor and is_only_target_in_pool(rotation.reader, rotation.claim)
+
+
+def return_needed_node(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the writes that put the old Node back for the rest of a move, if a Service needs it."""
+    claim = rotation.claim
+    node = rotation.view.node_named(claim.node_name)
+    if node is None or not node.excluded_by_us:
+        return ()
+    why = why_node_is_needed(rotation.reader, node)
+    if not why:
+        return ()
+    note = (
+        f"Node {node.name} is back in its load balancers for the rest of its move, because {why}."
+    )
+    return (
+        attempt_event(rotation.pool, claim, names.DEREGISTRATION_SKIPPED, note, rotation.now),
+        DeregisterNode(node.name, claim.name, None),
+    )
 
 
 def skipped_wait_events(rotation: GovernedRotation) -> tuple[EmitEvent, ...]:

@@ -42,7 +42,7 @@ from hooks.rotation.reports.events import attempt_event, with_period
 from hooks.rotation.reports.move_events import move_started_event, returned_event
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.deregistration import skipped_wait_events
+from hooks.rotation.steps.deregistration import return_needed_node, skipped_wait_events
 from hooks.rotation.steps.drain import await_head_start, free_successor
 from hooks.rotation.steps.protect import protect, protect_successor
 
@@ -117,6 +117,7 @@ def move_pods(rotation: MovingRotation) -> Decision:
         *protect(rotation, rotation.claim.node_name, cordon=True),
         *protect_successor(rotation),
         *_close(rotation, move),
+        *return_needed_node(rotation),
     )
     if _has_room(rotation):
         for turn in pace.most_urgent(turns):

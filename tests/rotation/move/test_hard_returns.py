@@ -31,7 +31,7 @@ from tests.rotation.move.test_moving import hang_one
 from tests.scenarios.policies import stamp
 from tests.twin.apps import REGISTRY, SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
-from tests.twin.timeline import Timeline, node_of
+from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, node_of
 
 DATABASE = service("db", kind="StatefulSet")
 REGISTRY_DOWN = at(40 * MINUTE, lambda it: it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
@@ -56,6 +56,33 @@ def test_simultaneous_returns_do_not_swap_their_old_nodes() -> None:
         assert hosts(run, app) == set(map(node_of, run.before("Pod", OPENS, app)))
         assert seconds_down(run, app) < ABOUT_THE_TIMEOUT
     assert leftovers(run) == []
+
+
+def test_a_failed_pod_goes_back_although_every_new_pod_is_protected_for_a_while() -> None:
+    protected = service("db", kind="StatefulSet", annotations={DO_NOT_DISRUPT: "2400s"})
+    run = night(protected, BAD_IMAGE, until=85 * MINUTE)
+    assert hosts(run, "db") == old_nodes(run)
+    assert seconds_down(run) < ABOUT_THE_TIMEOUT
+
+
+def test_a_failed_pod_stays_if_a_user_has_protected_it() -> None:
+    def protect_new_pods(it: App) -> None:
+        it.watch("Pod", "ADDED", lambda pod: it.annotate(pod, DO_NOT_DISRUPT, "true"))
+
+    protecting = Arrival("db", protect_new_pods, 50 * MINUTE)
+    run = night(DATABASE, protecting, BAD_IMAGE, until=85 * MINUTE)
+    assert (len(events(run, "MoveReturned")), len(evictions(run))) == (1, 1)
+
+
+def test_a_return_closes_no_node_that_karpenter_launches_for_the_returning_pod() -> None:
+    def take_the_room(it: App) -> None:
+        (old,) = (n for n in it.api.find("Node") if n["spec"].get("unschedulable"))
+        it.deploy(1, it.template("3", nodeName=name_of(old)))
+
+    large = service("db", kind="StatefulSet", cpu="2500m")
+    squatter = Arrival("squatter", take_the_room, 70 * MINUTE)
+    run = night(large, squatter, BAD_IMAGE, until=90 * MINUTE)
+    assert (len(events(run, "MoveReturned")), len(run.lives("NodeClaim"))) == (1, 3)
 
 
 def start_a_job_on_each_new_node(it: App) -> None:

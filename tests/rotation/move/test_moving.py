@@ -15,6 +15,7 @@ from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.controllers.podstatus import unready
 from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.rotation.move.nights import (
+    BAD_IMAGE,
     LAST_NIGHT,
     MOVE_FIRST,
     NEW_IMAGE,
@@ -355,6 +356,26 @@ def test_the_node_leaves_its_load_balancers_before_it_loses_a_pod() -> None:
     run = night(service("web", 2), like=with_features(surge={"deregistrationDelay": "3m"}))
     assert evictions(run)[0][0] - events(run, "DeregistrationStarted")[0] >= 3 * MINUTE
     assert remaining_old_nodes(run) == []
+
+
+def test_the_node_goes_back_into_its_load_balancers_when_a_service_has_no_other_target() -> None:
+    def hang_elsewhere(it: App) -> None:
+        (old,) = (node for node in it.api.find("Node") if node["spec"].get("unschedulable"))
+        hang_one(it, next(pod for pod in it.pods() if node_of(pod) != name_of(old)))
+
+    # The scout never starts, so the move lasts. Meanwhile the Service loses its Pod on the other node.
+    run = night(
+        Arrival("balanced", catalogue.balanced, ZERO),
+        service("scout", 6, cpu="100m", after=5 * MINUTE),
+        BAD_IMAGE,
+        Arrival("balanced", hang_elsewhere, 70 * MINUTE),
+        like=with_features(surge={"deregistrationDelay": "3m"}),
+        until=72 * MINUTE,
+    )
+    assert events(run, "MoveStarted")[0] < OPENS + 10 * MINUTE
+    assert "is back in its load balancers" in run.messages("DeregistrationSkipped")[0]
+    labels = [labels_of(node) for node in at_the_end(run, "Node")]
+    assert not any(names.EXCLUDE_FROM_LOAD_BALANCERS in each for each in labels)
 
 
 def allow_only(it: App, key: str, value: str) -> None:
