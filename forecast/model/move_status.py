@@ -63,7 +63,7 @@ def describe_problem(problem: str) -> str:
 
 def return_advice(pool: str) -> str:
     """Return what the user can do after a move in the NodePool has gone back."""
-    return f"Fix the cause. To try again sooner, run `noderotation resume {pool}`."
+    return f"Fix the cause. To allow an attempt in any window, run `noderotation resume {pool}`."
 
 
 def returned_nodes_of(

@@ -67,7 +67,9 @@ def status_lines(status: PoolStatusReport, now: datetime) -> list[str]:
         if each.faulty:
             why = "It appears to be faulty, and is reopened when the halt ends."
         elif each.move is not None:
-            why = f"The move of NodeClaim {each.move} has closed it, and reopens it before it ends."
+            why = (
+                f"The move of NodeClaim {each.move} keeps Pods off it, because they may fail there."
+            )
         lines.append(f"Node {each.node} (NodeClaim {each.claim}) {state} to new Pods{span}. {why}")
     return lines
 

@@ -40,7 +40,7 @@ def describe_move(progress: RotationProgress) -> str:
         return " ".join(filter(None, sentences))
     text = (
         f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
-        f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} moved."
+        f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted."
     )
     if move.has_next_round:
         text += " The other Pods follow in a later round, onto another new node."

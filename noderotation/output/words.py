@@ -124,6 +124,13 @@ def fate(life: SimulatedNode) -> str:
     return FALLBACK if life.rotation.mode is Mode.FALLBACK else life.rotation.mode.value
 
 
+def explain_outcome(life: SimulatedNode) -> str:
+    """Return a sentence that says how the node is replaced, or why it is not."""
+    if life.drift is None and life.rotation is not None and life.rotation.move is not None:
+        return "A new node is provisioned first, and the old node is kept until its moved Pods are Ready."
+    return OUTCOME_EXPLANATIONS[fate(life)]
+
+
 def worst_first(lives: Iterable[SimulatedNode]) -> list[SimulatedNode]:
     """Return the nodes sorted from the worst forecast outcome (the node expires) to the most harmless."""
     # Nodes that expire come first, then nodes that are drained without a new node because they are about to

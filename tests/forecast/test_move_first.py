@@ -147,6 +147,7 @@ def test_a_canary_sends_a_scout_and_keeps_the_old_node_for_the_soak() -> None:
     assert (rotation["canary"], move_minutes(rotation)) == (True, 2)
     assert minutes(rotation["move"]["end"], rotation["drainStart"]) == 5
     assert "with a move of 2m" in prose("plan --all --for 3d", *world)
+    assert "kept until its moved Pods are Ready" in prose("plan --node a --for 3d", *world)
     assert "Pods are moved: 02:05 to 02:07" in prose("plan -o html --for 3d", *world)
 
 
@@ -185,10 +186,10 @@ def test_a_move_in_progress_is_shown_and_followed() -> None:
     }
     assert shown["closed"][0]["closedFor"] == "a"
     text = prose("status", *world)
-    assert "The move of NodeClaim a has closed it" in text
+    assert "The move of NodeClaim a keeps Pods off it" in text
     assert "drain" not in text.lower()
     for output in (text, prose("plan -o html --for 1d", *world)):
-        assert f"for 2m: 1 of 3 Pods moved. noderotation is waiting for {MOVE.awaited}." in output
+        assert f"for 2m: 1 of 3 Pods evicted. noderotation is waiting for {MOVE.awaited}." in output
     (rotation,) = planned(*world)["rotations"]
     assert (rotation["move"]["start"], rotation["drainStart"]) == (at("-2m"), at("7m"))
 
@@ -212,7 +213,7 @@ def test_a_move_that_stops_keeps_its_node(world: list[Object], begins: str) -> N
 
 def test_a_round_says_that_other_pods_follow() -> None:
     text = prose("status", *moving(replace(MOVE, has_next_round=True)))
-    assert "1 of 3 Pods moved. The other Pods follow in a later round" in text
+    assert "1 of 3 Pods evicted. The other Pods follow in a later round" in text
 
 
 def test_a_return_in_progress_is_shown_once_with_its_cause_and_the_expiry() -> None:

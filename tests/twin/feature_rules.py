@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import timedelta
 
 from simulator.cluster.controllers.conditions import is_true
 from simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
@@ -35,7 +36,9 @@ def load_balancer_faults(run: Timeline) -> Iterator[str]:
             if not delay or "noderotation.io/surge-for" not in labels_of(change.obj):
                 yield f"Node {name} was out of its load balancers outside a wait"
             for service in run.before("Service", change.at):
-                pods = filter(is_serving, run.before("Pod", change.at, namespace_of(service)))
+                # The simulation takes no time, so the Pod change that caused this one has the same time.
+                just_after = change.at + timedelta.resolution
+                pods = filter(is_serving, run.before("Pod", just_after, namespace_of(service)))
                 if service["spec"]["externalTrafficPolicy"] == "Local" and {
                     *map(node_of, pods)
                 } == {name}:

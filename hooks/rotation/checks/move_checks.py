@@ -96,4 +96,5 @@ def _wait_after(
 
 
 def _advice(situation: PoolSituation) -> str:
-    return f"Fix the cause. To try again sooner, run `noderotation resume {situation.pool.name}`"
+    command = f"`noderotation resume {situation.pool.name}`"
+    return f"Fix the cause. To allow an attempt in any window, run {command}"

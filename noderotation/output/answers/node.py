@@ -39,7 +39,7 @@ def one_node(
         yield from _explanation(report, life, cause)
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
-        yield f"The node is {reason}. {words.OUTCOME_EXPLANATIONS[words.fate(life)]}"
+        yield f"The node is {reason}. {words.explain_outcome(life)}"
     yield from _drift_sentences(report, life)
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
