@@ -16,7 +16,7 @@ from forecast.model.draining import DrainingNode, draining_nodes
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
-from forecast.model.move_status import describe_problem, return_advice, returned_nodes_of
+from forecast.model.move_status import describe_problem, returned_nodes_of
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
@@ -35,6 +35,7 @@ from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.wording import return_advice
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
 
@@ -261,7 +262,7 @@ def _move_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
             yield check_report.Row(finding, policy.name, pool.name)
         for node in returned_nodes_of(fleet, pool, policy, plan.now):
             message = (
-                f"{node.description} {return_advice(pool.name)} The plan assumes that the next move"
+                f"{node.description} {return_advice(pool.name)}. The plan assumes that the next move"
                 " succeeds."
             )
             finding = Finding("warning", Reason.MOVE_RETURNED, message)

@@ -61,11 +61,6 @@ def describe_problem(problem: str) -> str:
     return f"Nodes are rotated only in their last window, as with Surge. {with_period(problem)}"
 
 
-def return_advice(pool: str) -> str:
-    """Return what the user can do after a move in the NodePool has gone back."""
-    return f"Fix the cause. To allow an attempt in any window, run `noderotation resume {pool}`."
-
-
 def returned_nodes_of(
     fleet: Fleet, pool: Pool, policy: Policy, now: datetime
 ) -> Iterator[ReturnedNode]:

@@ -9,12 +9,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
-from forecast.model.move_status import describe_expiry, describe_problem, return_advice
+from forecast.model.move_status import describe_expiry, describe_problem
 from forecast.model.plan import PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.simulated_node import Attempt
 from forecast.wording import counted, roughly
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.wording import return_advice
 
 _DESCRIBED_REASONS: Final = frozenset(
     {Reason.MOVING_PODS, Reason.RETURNING, Reason.REPEATED_RETURNS, Reason.MOVE_NOT_PERMITTED}
@@ -61,7 +62,7 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     if status.reason is Reason.REPEATED_RETURNS:
         yield "No further rotation starts in this window, because two moves in a row went back."
     if returned:
-        yield return_advice(status.pool)
+        yield f"{return_advice(status.pool)}."
 
 
 def repeats_detail(status: PoolStatusReport) -> bool:

@@ -17,6 +17,7 @@ from hooks.rotation.move.retries import (
     returns_of_workloads,
     window_ended_until,
 )
+from hooks.rotation.move.wording import return_advice
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import last_start
 
@@ -45,7 +46,7 @@ def returns_have_not_ended_the_window(situation: PoolSituation) -> StartBlocker 
         return None
     detail = (
         "No further rotation starts in this maintenance window, because two moves in a row went back."
-        f" {pool.returns.moves[-1].cause} {_advice(situation)}"
+        f" {pool.returns.moves[-1].cause} {return_advice(situation.pool.name)}"
     )
     return StartBlocker(Reason.REPEATED_RETURNS, until, detail)
 
@@ -91,10 +92,5 @@ def _wait_after(
     if opens < (deadline(claim) or NEVER):
         outlook = f"The next attempt can start at {format_timestamp(opens)}."
     cause = max(returns, key=lambda each: each.at).cause
-    detail = f"{what}. {cause} {outlook} {_advice(situation)}"
+    detail = f"{what}. {cause} {outlook} {return_advice(situation.pool.name)}"
     return StartBlocker(Reason.WAITING_AFTER_RETURN, until, detail)
-
-
-def _advice(situation: PoolSituation) -> str:
-    command = f"`noderotation resume {situation.pool.name}`"
-    return f"Fix the cause. To allow an attempt in any window, run {command}"

@@ -75,3 +75,8 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
         title = workload.record.workload.title
         return f"{refused}. {title} has only {workload.ready} of {workload.size} Pods Ready"
     return f"{refused}. Check whether an admission webhook denies the eviction"
+
+
+def return_advice(pool: str) -> str:
+    """Return what the user can do after a move in the NodePool has gone back, without the final period."""
+    return f"Fix the cause. To allow an attempt in any window, run `noderotation resume {pool}`"
