@@ -21,8 +21,6 @@ from hooks.rotation.policy.consolidation import ALWAYS, Pause
 MAX_BUDGETS: Final = 50
 """The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
 _DRIFTED: Final = "Drifted"
-DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": [_DRIFTED]}
-"""The disruption budget that stops Karpenter from replacing Drifted nodes."""
 _UNDERUTILIZED: Final = "Underutilized"
 _LONGEST_PAUSE: Final = timedelta(days=100)
 _DEFAULT_NODES: Final = "10%"

@@ -11,7 +11,7 @@ from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING
-from forecast.nodepool_budgets import DRIFT_BUDGET
+from forecast.recommended import DRIFT_BUDGET
 from forecast.snapshot import Snapshot
 from forecast.suggest.comparison import (
     PoolForecast,

@@ -115,6 +115,7 @@ def _problems(results: Sequence[Result]) -> list[str]:
 @click.option("--clusters", type=click.IntRange(1), default=128, show_default=True)
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
+@click.option("--recommended", is_flag=True, help="Give every cluster the recommended set-up.")
 @click.option("--move-first", is_flag=True, help="Force MoveFirst and the graceful drain.")
 @click.option(
     "--reserve",
@@ -146,7 +147,7 @@ def main(
         results = read_results(files)
     else:
         seeds = range(first, first + (rotations or clusters))
-        variant = Variant(flags.pop("move_first"), reserve)
+        variant = Variant(flags.pop("move_first"), reserve, flags.pop("recommended"))
         results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, variant.name)
     click.echo("\n".join((*report(results), "")))
     for result in results:

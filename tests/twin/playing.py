@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from typing_extensions import override
 
+from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
 from hooks.names import STATE
 from hooks.settings import Only, read_settings
@@ -152,7 +153,7 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
         lifetime, drift_budgets = "Never", tuned.drift_budgets(cluster)
     else:
         # Without this budget, Karpenter would roll a bad image out to every node, at any hour.
-        lifetime, drift_budgets = go(cluster.lifetime), [{"nodes": "0", "reasons": ["Drifted"]}]
+        lifetime, drift_budgets = go(cluster.lifetime), [DRIFT_BUDGET]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
     pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from forecast.recommended import CHART_VALUES
+from tests.support.recommended import RECOMMENDED_SPEC
 from tests.twin.clusters import DAY, Cluster, go
 
 
@@ -13,11 +15,15 @@ class Variant:
     """Whether every cluster has the MoveFirst strategy and the graceful drain."""
     reserve_days: int = 0
     """By how much noderotation's nodes expire later than those of Karpenter alone."""
+    recommended: bool = False
+    """Whether every cluster has the recommended set-up, in place of the settings that its seed has drawn."""
 
     @property
     def name(self) -> str:
         """The flags that select the variant, without their dashes. It is empty if nothing is forced."""
         parts = []
+        if self.recommended:
+            parts.append("recommended")
         if self.move_first:
             parts.append("move-first")
         if self.reserve_days:
@@ -25,6 +31,13 @@ class Variant:
         return "-".join(parts)
 
     def applied_to(self, cluster: Cluster) -> Cluster:
+        if self.recommended:
+            cluster = replace(
+                cluster,
+                features=RECOMMENDED_SPEC,
+                graceful_drain=CHART_VALUES["drain.enabled"],
+                protect_last_replica=CHART_VALUES["drain.protectLastReplica"],
+            )
         if self.move_first:
             features = cluster.features | {"strategy": "MoveFirst"}
             cluster = replace(cluster, features=features, graceful_drain=True)
