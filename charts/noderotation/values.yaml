@@ -15,6 +15,11 @@ placeholderImage: registry.k8s.io/pause:3.10
 # requires that label. The keys that noderotation, Karpenter and Metacontroller use are refused.
 placeholderLabels: {}
 placeholderAnnotations: {}
+# Additional labels for every object that the chart renders, and for the Pods of the hook server and the eviction
+# webhook. Selectors and placeholder Pods do not get these labels. The keys that the chart, noderotation,
+# Karpenter and Metacontroller use, such as app.kubernetes.io/name, are refused. podLabels and monitoring.labels
+# take precedence.
+commonLabels: {}
 
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
@@ -69,6 +74,13 @@ nodeSelector:
 tolerations: []
 # The chart merges this affinity with its default, which prefers a different node for each replica.
 affinity: {}
+# If not empty, these constraints replace the default, which prefers a different zone for each replica. A
+# constraint without a labelSelector gets each server's own selector. For example:
+#   - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
+#      matchLabelKeys: [pod-template-hash]}
+topologySpreadConstraints: []
+# Additional labels for the Pods. The same keys are refused as in commonLabels.
+podLabels: {}
 podAnnotations: {}
 
 networkPolicy:
@@ -93,6 +105,12 @@ drain:
   # If you set this to an annotation key, the graceful drain protects only the Deployments that have that
   # annotation with a value other than "false". If empty, all single-replica Deployments are protected.
   enabledAnnotation: ""
+  # A label selector that restricts the graceful drain to some namespaces, for example {matchLabels: {team:
+  # shop}}. If empty, all namespaces are selected. kube-system and node-rotation-system are always excluded.
+  # The hook server does not read this selector. If a single-replica Deployment outside the selected namespaces
+  # has a PDB that never allows an eviction, its node is still rotated, and that PDB blocks the drain. To avoid
+  # that, set enabledAnnotation too, and annotate only Deployments in the selected namespaces.
+  namespaceSelector: {}
   # If true, a drain also keeps one Pod of a Deployment with several replicas, until another Pod is available
   # on a node that is not being drained.
   protectLastReplica: false

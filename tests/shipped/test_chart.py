@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import re
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,8 @@ import pytest
 import yaml
 
 from hooks import names
+from hooks.protocol.drain_settings import parse_namespace_selector
+from hooks.rotation.model.selectors import matches
 from tests.manifest_files import EVICTION, HOOKS, SYSTEM
 from tests.shipped.shell import VERSION, Failed, Shell
 
@@ -18,6 +21,19 @@ PEM = "-----BEGIN CERTIFICATE-----\n"
 ON = {"enabled": True}
 ON_HOST = {**ON, "hostNetwork": True}
 CRDS = ("rotationpolicies", "rotationrecords", "nodeinventories")
+WEBHOOK = "ValidatingWebhookConfiguration/graceful-drain"
+NAMESPACE_NAME = "kubernetes.io/metadata.name"
+SPREAD = {
+    "topologyKey": "kubernetes.io/hostname",
+    "maxSkew": 1,
+    "whenUnsatisfiable": "DoNotSchedule",
+}
+EVERYTHING: dict[str, Any] = {
+    "drain": {**ON, "flowSchema": True},
+    "monitoring": ON,
+    "moveFirst": ON,
+    "policies": {"api": {"nodePoolSelector": {}, "maintenanceWindows": []}},
+}
 
 
 def by_name(text: str) -> dict[str, Any]:
@@ -182,6 +198,164 @@ def test_webhook_annotations_are_added_to_the_charts_own(shell: Shell, certifica
         assert annotations(added) == shipped | added
 
 
+def without_generated_data(found: dict[str, Any]) -> dict[str, Any]:
+    """Return the objects without the token and the certificate, which differ in every rendering."""
+    for one in found.values():
+        if one["kind"] == "Secret":
+            del one["data"]
+    found[WEBHOOK]["webhooks"][0]["clientConfig"].pop("caBundle", None)
+    return found
+
+
+def pod_templates(found: dict[str, Any]) -> list[Any]:
+    return [found[f"Deployment/{name}"]["spec"]["template"] for name in (HOOKS, EVICTION)]
+
+
+@pytest.mark.parametrize("certificate", ["cert-manager", "generated"])
+def test_common_labels_reach_every_object_and_pod_but_no_selector(
+    shell: Shell, certificate: str
+) -> None:
+    labels = {"example.com/team": "platform", "cost-center": "4711", "audited": "true", "empty": ""}
+    values = {**EVERYTHING, "drain": {**EVERYTHING["drain"], "certificate": certificate}}
+    expected = without_generated_data(render(shell, values))
+    assert {"Secret/noderotation-hook-token", "RotationPolicy/api"} <= expected.keys()
+    for one in (*expected.values(), *pod_templates(expected)):
+        one["metadata"].setdefault("labels", {}).update(labels)
+    assert without_generated_data(render(shell, {**values, "commonLabels": labels})) == expected
+
+
+def test_pod_labels_reach_only_the_pods_of_both_servers(shell: Shell) -> None:
+    labels = {"sidecar.istio.io/inject": "false"}
+    expected = without_generated_data(render(shell, EVERYTHING))
+    for pod in pod_templates(expected):
+        pod["metadata"]["labels"].update(labels)
+    assert without_generated_data(render(shell, {**EVERYTHING, "podLabels": labels})) == expected
+
+
+def test_specific_labels_take_precedence_over_common_labels(shell: Shell) -> None:
+    found = render(
+        shell,
+        {
+            "drain": ON,
+            "commonLabels": {"team": "common"},
+            "podLabels": {"team": ""},
+            "monitoring": {**ON, "labels": {"team": "monitoring"}},
+        },
+    )
+    assert [pod["metadata"]["labels"]["team"] for pod in pod_templates(found)] == ["", ""]
+    assert found["ServiceMonitor/noderotation"]["metadata"]["labels"]["team"] == "monitoring"
+    assert found[f"Deployment/{HOOKS}"]["metadata"]["labels"]["team"] == "common"
+
+
+@pytest.mark.parametrize("value", ["commonLabels", "podLabels"])
+def test_labels_that_something_relies_on_are_refused(shell: Shell, value: str) -> None:
+    keys = {
+        "app.kubernetes.io/managed-by",
+        "pod-template-hash",
+        NAMESPACE_NAME,
+        "rbac.authorization.k8s.io/aggregate-to-view",
+        "metacontroller.k8s.io/decorator-controller",
+        names.NODEPOOL_LABEL,
+        names.SURGE_FOR,
+    }
+    found = render(shell, EVERYTHING)
+    for one in (*found.values(), *pod_templates(found)):
+        keys.update(one["metadata"].get("labels", {}))
+    for key in sorted(keys):
+        message = f'{value} has the reserved key "{key}" with the value "mine". Remove that key'
+        with pytest.raises(Failed, match=re.escape(message)):
+            render(shell, {value: {key: "mine"}})
+
+
+@pytest.mark.parametrize("value", ["commonLabels", "podLabels", "placeholderLabels"])
+@pytest.mark.parametrize(
+    ("labels", "message"),
+    [
+        ({"my team": "a"}, 'has the invalid key "my team"'),
+        ({"team": "a b"}, 'gives team the invalid value "a b"'),
+        ({"app.kubernetes.io/name": "a"}, "has the reserved key"),
+    ],
+)
+def test_all_values_with_labels_are_checked(
+    shell: Shell, value: str, labels: dict[str, str], message: str
+) -> None:
+    with pytest.raises(Failed, match=f"{value} {message}"):
+        render(shell, {value: labels})
+
+
+def test_placeholders_may_have_keys_that_are_reserved_only_elsewhere(shell: Shell) -> None:
+    values = {
+        "placeholderLabels": {"app.kubernetes.io/version": "1"},
+        "placeholderAnnotations": {"app.kubernetes.io/name": "any text"},
+    }
+    assert "any text" in str(render(shell, values)[f"Deployment/{HOOKS}"])
+
+
+def test_a_spread_constraint_without_a_selector_gets_the_servers_own(shell: Shell) -> None:
+    with_selector = [
+        {**SPREAD, "topologyKey": "rack", "labelSelector": {"matchLabels": {"team": "a"}}},
+        {**SPREAD, "topologyKey": "row", "labelSelector": {}},
+    ]
+    values = {
+        "drain": ON,
+        "podLabels": {"team": "a"},
+        "topologySpreadConstraints": [SPREAD, *with_selector],
+    }
+    found = render(shell, values)
+    for name in (HOOKS, EVICTION):
+        spec = found[f"Deployment/{name}"]["spec"]
+        expected = [{**SPREAD, "labelSelector": spec["selector"]}, *with_selector]
+        assert spec["template"]["spec"]["topologySpreadConstraints"] == expected
+
+
+def by_namespace_name(operator: str, *values: str) -> dict[str, Any]:
+    return {
+        "matchExpressions": [{"key": NAMESPACE_NAME, "operator": operator, "values": [*values]}]
+    }
+
+
+@pytest.mark.parametrize(
+    ("given", "covered"),
+    [
+        ({}, {"shop", "batch"}),
+        ({"matchLabels": {}, "matchExpressions": []}, {"shop", "batch"}),
+        ({"matchLabels": {"drain": "on"}}, {"shop"}),
+        ({"matchLabels": {NAMESPACE_NAME: "kube-system"}}, set()),
+        (by_namespace_name("Exists"), {"shop", "batch"}),
+        (by_namespace_name("NotIn", "shop"), {"batch"}),
+        (by_namespace_name("In", "batch", "kube-system", SYSTEM), {"batch"}),
+        ({"matchLabels": {"drain": "on"}, **by_namespace_name("NotIn", "shop")}, set()),
+    ],
+)
+def test_the_namespace_selector_only_narrows_the_webhook(
+    shell: Shell, given: dict[str, Any], covered: set[str]
+) -> None:
+    expected = without_generated_data(render(shell, {"drain": ON}))
+    found = without_generated_data(render(shell, {"drain": {**ON, "namespaceSelector": given}}))
+    # `noderotation plan` reads the selector with the same function.
+    selector = parse_namespace_selector(found.pop(WEBHOOK))
+    assert selector is not None
+    drain_labels = {"shop": "on", "batch": "off", "kube-system": "on", SYSTEM: "on"}
+    for namespace, label in drain_labels.items():
+        labels = {NAMESPACE_NAME: namespace, "drain": label}
+        assert matches(selector, labels) is (namespace in covered), namespace
+    del expected[WEBHOOK]
+    assert found == expected
+
+
+def test_values_that_an_older_release_lacks_may_be_missing(shell: Shell) -> None:
+    # Helm removes a value that is null, which is the state after `helm upgrade --reuse-values`.
+    missing = {
+        **EVERYTHING,
+        "commonLabels": None,
+        "podLabels": None,
+        "topologySpreadConstraints": None,
+        "drain": {**EVERYTHING["drain"], "namespaceSelector": None},
+    }
+    expected = without_generated_data(render(shell, EVERYTHING))
+    assert without_generated_data(render(shell, missing)) == expected
+
+
 def test_host_network_moves_only_the_webhook_to_the_host_ports(shell: Shell) -> None:
     drain: dict[str, Any] = {**ON, "hostPorts": {"webhook": 9443, "metrics": 9480}}
     before = render(shell, {"drain": drain, "monitoring": ON, "token": {"create": False}})
@@ -242,6 +416,15 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
         ({"drain": {**ON_HOST, "hostPorts": {"webhook": 443}}}, "webhook"),
         ({"drain": {**ON_HOST, "env": {"NODEROTATION_BIND": ":1"}}}, "set drain.hostPorts"),
         ({"policies": {"api": {"spec": {}}}}, "nodePoolSelector"),
+        ({"commonLabels": {"audited": True}}, "audited"),
+        ({"topologySpreadConstraints": [{"topologyKey": "rack"}]}, "maxSkew"),
+        ({"drain": {"namespaceSelector": {"team": "shop"}}}, "team"),
+        ({"drain": {"namespaceSelector": by_namespace_name("Is", "shop")}}, "operator"),
+        ({"drain": {"namespaceSelector": by_namespace_name("In")}}, "matchExpressions.0.values"),
+        (
+            {"drain": {"namespaceSelector": by_namespace_name("Exists", "a")}},
+            "matchExpressions.0.values",
+        ),
     ],
 )
 def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str) -> None:

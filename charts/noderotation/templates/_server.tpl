@@ -8,6 +8,9 @@ resources, and .env contains its environment variables. */}}
   {{- range list .object $pod }}
     {{- $_ = set .metadata.labels "app.kubernetes.io/version" $.root.Chart.AppVersion }}
   {{- end }}
+  {{- /* podLabels is added first, so that it takes precedence over commonLabels. */}}
+  {{- include "noderotation.addLabels" (dict "metadata" $pod.metadata "labels" $values.podLabels) }}
+  {{- include "noderotation.addLabels" (dict "metadata" $pod.metadata "labels" $values.commonLabels) }}
 
   {{- $annotations := deepCopy ($values.podAnnotations | default dict) }}
   {{- if $values.drain.enabled }}
@@ -25,6 +28,16 @@ resources, and .env contains its environment variables. */}}
     {{- end }}
   {{- end }}
   {{- $_ = mergeOverwrite $pod.spec.affinity ($values.affinity | default dict) }}
+  {{- with $values.topologySpreadConstraints }}
+    {{- /* Each server needs its own copy, because the servers have different selectors. */}}
+    {{- $constraints := deepCopy . }}
+    {{- range $constraints }}
+      {{- if not (kindIs "map" .labelSelector) }}
+        {{- $_ = set . "labelSelector" $.object.spec.selector }}
+      {{- end }}
+    {{- end }}
+    {{- $_ = set $pod.spec "topologySpreadConstraints" $constraints }}
+  {{- end }}
 
   {{- with $values.image }}
     {{- $version := empty .digest | ternary (print ":" (.tag | default $.root.Chart.AppVersion)) (print "@" .digest) }}

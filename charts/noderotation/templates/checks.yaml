@@ -17,16 +17,14 @@
   {{- if hasKey ($.Values.env | default dict) $variable }}
     {{- fail (printf "Do not set env.%s. Set the value %s instead." $variable $value) }}
   {{- end }}
-  {{- $labels := eq $value "placeholderLabels" }}
-  {{- range $key, $text := get $.Values $value | default dict }}
-    {{- if not (regexMatch "^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$" $key) }}
-      {{- fail (printf "%s has the invalid key %q. Write a key like team or example.com/team." $value $key) }}
-    {{- else if or (regexMatch "(^|[.])(noderotation[.]io|karpenter[.]sh|metacontroller[.]k8s[.]io)/" $key) (and $labels (regexMatch "^app[.]kubernetes[.]io/(name|instance|component|part-of|managed-by)$" $key)) }}
-      {{- fail (printf "%s has the reserved key %q. Remove that key." $value $key) }}
-    {{- else if and $labels (not (regexMatch "^([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$" $text)) }}
-      {{- fail (printf "%s gives %s the invalid value %q. Write at most 63 letters, digits, '-', '_' and '.', and begin and end with a letter or digit." $value $key $text) }}
-    {{- end }}
-  {{- end }}
+  {{- include "noderotation.checkMetadata" (dict "value" $value "entries" (index $.Values $value) "areLabels" (eq $value "placeholderLabels") "reserved" list) }}
+{{- end }}
+{{- /* The chart or Kubernetes sets these labels on the servers' Pods, the Namespace or the dashboard. */}}
+{{- $reserved := list "^app[.]kubernetes[.]io/version$" "^pod-template-hash$" "^kubernetes[.]io/metadata[.]name$" "^pod-security[.]kubernetes[.]io/" "^grafana_dashboard$" }}
+{{- /* On the ClusterRoles, such a label would add noderotation's permissions to the roles view, edit or admin. */}}
+{{- $reserved = append $reserved "^rbac[.]authorization[.]k8s[.]io/" }}
+{{- range $value := list "commonLabels" "podLabels" }}
+  {{- include "noderotation.checkMetadata" (dict "value" $value "entries" (index $.Values $value) "areLabels" true "reserved" $reserved) }}
 {{- end }}
 {{- if and $drain.enabled $drain.hostNetwork }}
   {{- $ports := required "drain.hostNetwork needs drain.hostPorts. Upgrade with --reset-then-reuse-values instead of --reuse-values." $drain.hostPorts }}

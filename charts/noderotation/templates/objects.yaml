@@ -90,6 +90,15 @@
       {{- $_ := set .metadata.annotations "cert-manager.io/inject-ca-from" "node-rotation-system/noderotation-eviction" }}
     {{- end }}
     {{- $_ := mergeOverwrite .metadata.annotations ($values.drain.webhookAnnotations | default dict) }}
+    {{- /* A namespace must meet all requirements, so added requirements cannot include an excluded namespace. */}}
+    {{- $selector := (first .webhooks).namespaceSelector }}
+    {{- $added := $values.drain.namespaceSelector | default dict }}
+    {{- with $added.matchLabels }}
+      {{- $_ = set $selector "matchLabels" . }}
+    {{- end }}
+    {{- with $added.matchExpressions }}
+      {{- $_ = set $selector "matchExpressions" (concat $selector.matchExpressions .) }}
+    {{- end }}
 
   {{- else if eq $it "NetworkPolicy/noderotation-eviction" }}
     {{- /* Most network plugins ignore NetworkPolicies for Pods on the host network, but some apply them. */}}
@@ -129,7 +138,6 @@
   {{- end }}
 
   {{- if $wanted }}
----
-{{ toYaml . }}
+    {{- include "noderotation.document" (dict "root" $ "object" .) }}
   {{- end }}
 {{- end }}

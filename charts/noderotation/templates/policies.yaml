@@ -1,11 +1,5 @@
 {{- range $name, $spec := .Values.policies }}
----
-apiVersion: noderotation.io/v1alpha1
-kind: RotationPolicy
-metadata:
-  name: {{ quote $name }}
-  labels:
-    app.kubernetes.io/part-of: noderotation
-spec:
-  {{- toYaml $spec | nindent 2 }}
+  {{- $metadata := dict "name" $name "labels" (dict "app.kubernetes.io/part-of" "noderotation") }}
+  {{- $policy := dict "apiVersion" "noderotation.io/v1alpha1" "kind" "RotationPolicy" "metadata" $metadata "spec" $spec }}
+  {{- include "noderotation.document" (dict "root" $ "object" $policy) }}
 {{- end }}

@@ -1,4 +1,5 @@
-{{- if .Values.token.create }}
+{{/* Returns the Secret with the hook token. An upgrade keeps the existing token. */}}
+{{- define "noderotation.tokenSecret" }}
 {{- $live := lookup "v1" "Secret" "node-rotation-system" "noderotation-hook-token" }}
 apiVersion: v1
 kind: Secret
@@ -12,4 +13,9 @@ metadata:
     helm.sh/resource-policy: keep
 data:
   token: {{ dig "data" "token" (randAlphaNum 64 | b64enc) $live | quote }}
+{{- end }}
+
+{{- if .Values.token.create }}
+  {{- $secret := include "noderotation.tokenSecret" . | fromYaml }}
+  {{- include "noderotation.document" (dict "root" . "object" $secret) }}
 {{- end }}
