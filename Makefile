@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 # Targets run one at a time, because parallel benchmarks would distort each other's results.
 .NOTPARALLEL:
-.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons lock clean
+.PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons schema lock clean
 
 EVERYDAY := cli demo test check fix test-slow e2e search twin clean
 TARGETS = grep -hE '^[a-z0-9-]+:.*\#\# ' Makefile | sed -E 's/^([a-z0-9-]+):.*\#\# /  \1\t/'
@@ -160,6 +160,9 @@ web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on 
 
 reasons: $(VENV)/.pins ## regenerate the reference in docs/reasons.md from the table of reasons
 	PYTHONPATH=. $(RUN) tests.docs.reasons_page
+
+schema: $(VENV)/.pins ## regenerate the JSON schema for editors in schemas/ from the RotationPolicy CRD
+	PYTHONPATH=. $(RUN) tests.protocol.editor_schema
 
 picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
 # The command exits with status 1, because some nodes of the example miss their deadline.
