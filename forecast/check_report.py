@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
+from forecast.fallback_capacity import fallback_findings
 from forecast.inputs import Inputs, Note
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
@@ -29,7 +30,7 @@ from hooks.rotation.policy.findings import findings, policy_findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.unrotatable import is_at_limit, unrotatable_findings
+from hooks.rotation.policy.unrotatable import is_at_limit, is_retired, unrotatable_findings
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
@@ -52,6 +53,7 @@ class PoolSchedule:
 
     pool: str
     policy: str
+    strategy: str
     schedule: Schedule
     expire_after_valid: bool
     """Whether the NodePool's ``expireAfter`` could be parsed."""
@@ -84,8 +86,9 @@ class Report:
 
     @property
     def is_clean(self) -> bool:
-        """Whether the report lists no problems and no informational notes."""
-        return not self.rows and not self.notes
+        """Whether the report lists no problems, and no notes apart from those that describe the input."""
+        harmless = {"ignored objects", "overlay"}
+        return not self.rows and all(note.topic in harmless for note in self.notes)
 
 
 def build_check_report(
@@ -137,6 +140,8 @@ def build_check_report(
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, claims, now)
+            fallbacks = fallback_findings(governance.policy, pool, disruption, claims, inputs.pools)
+            result.rows += [Row(finding, governing, pool.name) for finding in fallbacks]
     for policy in inputs.policies:
         if isinstance(policy, Policy):
             result.notes += map(Note, _timezone_notes(policy))
@@ -189,11 +194,12 @@ def _report_governed_pool(
     timetable = Timetable(policy, pool, now)
     schedule = timetable.schedule
     readable = not isinstance(pool.expire_after, Malformed)
-    lacks_room = is_at_limit(pool) and not policy.may_forgo_successor
+    lacks_room = is_retired(pool) or (is_at_limit(pool) and not policy.may_forgo_successor)
     result.figures.append(
         PoolSchedule(
             pool.name,
             policy.name,
+            policy.strategy,
             schedule,
             readable,
             policy.windows,
@@ -209,7 +215,11 @@ def _report_governed_pool(
     ]
     if not any(finding.severity == "fatal" for finding in pool_findings):
         pool_findings += _short_lead_findings(policy, schedule, claims)
-    result.rows += [Row(finding, policy.name, pool.name) for finding in pool_findings]
+    # If nodes are Drifted now, the drift outlook has already reported that, with more detail.
+    reported = {row.finding.code for row in result.rows if row.pool == pool.name}
+    result.rows += [
+        Row(each, policy.name, pool.name) for each in pool_findings if each.code not in reported
+    ]
 
 
 def _timezone_notes(policy: Policy) -> Iterator[str]:

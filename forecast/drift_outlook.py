@@ -3,28 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import Enum
-from itertools import pairwise
 from typing import Final, NamedTuple
 
 from forecast.model.simulated_node import SimulatedNode
 from forecast.nodepool_budgets import Disruption, DriftBudgets, drift_budgets_of
 from forecast.wording import counted, named, roughly
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from hooks.rotation.model.durations import NEVER, add_clamped
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.due import is_requested, rotates_for_drift
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.windows import occurrences
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 _BUDGET: Final = '{nodes: "0", reasons: [Drifted]}'
 _MAX_NAMED: Final = 3
-_FORTNIGHT: Final = timedelta(days=14)
 
 
 class _Fate(Enum):
@@ -93,10 +90,7 @@ class DriftOutlook(NamedTuple):
         """Whether Drifted nodes are kept, or may be replaced outside the maintenance windows."""
         if self.is_held or not self.drifted:
             return any(fate is _Fate.KEPT for fate, _ in self.fates())
-        if self.policy is None or not self.budgets.has_pauses:
-            return True
-        windows = occurrences(self.policy.windows, self.now, add_clamped(self.now, _FORTNIGHT))
-        return any(self.budgets.pause_end(a.end) < b.start for a, b in pairwise(windows))
+        return self.policy is None or not self.budgets.allow_only(self.policy.windows, self.now)
 
     def findings(self) -> Iterator[Finding]:
         """Yield a warning for an invalid budget, and one if the Drifted nodes do not follow the windows."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Container, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from typing_extensions import override
@@ -23,7 +23,7 @@ class Note:
     text: str
     pool: str | None = None
     """The NodePool, if the note is about exactly one."""
-    topic: Literal["ignored objects", "no policy"] | None = None
+    topic: Literal["ignored objects", "no policy", "overlay"] | None = None
 
     @override
     def __str__(self) -> str:
@@ -63,6 +63,11 @@ class Inputs:
     """The RotationPolicies as they were read, with the parts that have no effect on rotations."""
     node_pool_labels: tuple[str, ...] = ()
     """The NodePool of each Node in the files, which shows whether NodeClaims are missing."""
+
+    def with_drift(self, names: Container[str]) -> Inputs:
+        """Return the objects after Karpenter has marked the named NodeClaims as Drifted."""
+        claims = (replace(c, drifted=True) if c.name in names else c for c in self.claims)
+        return replace(self, claims=tuple(claims))
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""

@@ -18,10 +18,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.backlog import backlog_of
-from hooks.rotation.policy.exclusions import DRIFT_CAVEAT
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.template_advice import with_template_warning
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY, HORIZON, WEEKDAY_NAMES
 
@@ -43,15 +43,16 @@ class Change(NamedTuple):
     life: timedelta
     saving: float
     """The share of today's replacements that the change avoids."""
-    drifts: bool
+    pool: Pool
 
     @property
     def sentences(self) -> str:
         """The advice to make the change, with its effect."""
-        return (
+        advice = (
             f"To replace {self.saving:.0%} fewer nodes, {self.description}. Nodes then live "
             f"{format_life(self.life)} on average."
-        ) + (f" {DRIFT_CAVEAT}" if self.drifts else "")
+        )
+        return with_template_warning(advice, self.pool)
 
 
 @dataclass(frozen=True)
@@ -141,9 +142,7 @@ class NodeLife:
             and self._misses(policy) > self._misses_today
         ):
             steps.append("set rotateAhead to true")
-        return Change(
-            " and ".join(steps), life, 1 - self.average / life, pool != self.timetable.pool
-        )
+        return Change(" and ".join(steps), life, 1 - self.average / life, pool)
 
     @lazy
     def _misses_today(self) -> int:

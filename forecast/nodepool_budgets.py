@@ -12,17 +12,20 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from forecast.cron import DAYS, Cron, parse_cron
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, parse_karpenter_duration
 from hooks.rotation.policy.consolidation import ALWAYS, Pause
+from hooks.rotation.policy.windows import Windows, occurrences
 
 MAX_BUDGETS: Final = 50
 """The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
-_DRIFTED: Final = "Drifted"
+DRIFTED: Final = "Drifted"
 _UNDERUTILIZED: Final = "Underutilized"
 _LONGEST_PAUSE: Final = timedelta(days=100)
+_FORTNIGHT: Final = timedelta(days=14)
 _DEFAULT_NODES: Final = "10%"
 
 
@@ -89,6 +92,13 @@ class DriftBudgets(NamedTuple):
             at = until
         return NEVER
 
+    def allow_only(self, windows: Windows, now: datetime) -> bool:
+        """Return whether schedules stop the replacements from the end of each window until the next one."""
+        coming = occurrences(windows, now, add_clamped(now, _FORTNIGHT))
+        return self.has_pauses and all(
+            self.pause_end(a.end) >= b.start for a, b in pairwise(coming)
+        )
+
     @property
     def has_pauses(self) -> bool:
         """Whether a schedule stops the replacements at certain times."""
@@ -106,7 +116,7 @@ def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
         if isinstance(budget, str):
             problem = f"spec.disruption.budgets[{number}] {budget}"
             return _BLOCKED._replace(problem=problem)
-        if _applies(written, _DRIFTED):
+        if _applies(written, DRIFTED):
             budgets.append(budget)
     pauses = tuple(e for e in budgets if e.schedule and e.schedule.is_weekly and not e.amount)
     return _BLOCKED if _leave_no_gap(pauses) else DriftBudgets(tuple(budgets))
@@ -131,9 +141,9 @@ def pauses_of(budgets: Iterable[object]) -> Iterator[Pause]:
             yield Pause(cron.minutes, cron.hours, days, budget.duration)
 
 
-def budget_for(pause: Pause) -> dict[str, object]:
-    """Return the disruption budget that stops the consolidation of underutilized nodes during the pause."""
-    budget: dict[str, object] = {"nodes": "0", "reasons": [_UNDERUTILIZED]}
+def budget_for(pause: Pause, reason: str = _UNDERUTILIZED) -> dict[str, object]:
+    """Return the disruption budget that stops Karpenter's disruptions for ``reason`` during the pause."""
+    budget: dict[str, object] = {"nodes": "0", "reasons": [reason]}
     if pause == ALWAYS:
         return budget
     names = [DAYS[(day + 1) % len(DAYS)] for day in pause.days]

@@ -1,4 +1,4 @@
-"""Narrow a report to the part that the user asks about: a NodePool, a node, a workload or the next window.
+"""Narrow a report to the part that the user asks about: some nodes, some workloads or the next window.
 
 The whole cluster is simulated first, so the part always agrees with the full plan.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan
@@ -46,19 +46,42 @@ class Selection:
     windows: Mapping[str, WindowDemand] | None = None
     # When the last of these windows ends.
     until: datetime | None = None
+    namespace: str | None = None
+
+    def includes(self, namespace: str, kind: str, name: str) -> bool:
+        """Return whether the user asks about the workload with this identity."""
+        if self.workload is not None:
+            return self.workload.identity == (namespace, kind, name)
+        return self.namespace in {None, namespace}
 
 
-def select(
-    report: Report, pool: str | None, node: str | None, workload: str | None, *, next_window: bool
-) -> Selection:
+class Question(NamedTuple):
+    """The names that the user has given to narrow a report."""
+
+    pool: str | None = None
+    node: str | None = None
+    namespace: str | None = None
+    workload: str | None = None
+    next_window: bool = False
+
+
+def select(report: Report, question: Question) -> Selection:
     """Look up the names that the user gave. Raise :class:`SelectionError` if one is unknown."""
+    pool, node, namespace, workload, next_window = question
     if pool is not None and pool not in report.fleet.node_pools:
         raise _unknown("--pool", "NodePool", pool, report.fleet.node_pools)
     claim = None if node is None else _find_claim(report, node)
     if claim is not None and pool not in {None, claim.pool}:
         message = f"{node!r} belongs to NodePool {claim.pool!r}, not to {pool!r}. Omit --pool."
         raise SelectionError("--node", message)
-    found = Selection(pool, claim, None if workload is None else _find_workload(report, workload))
+    if namespace is not None and namespace not in report.fleet.pod_index.by_namespace:
+        raise _unknown(
+            "--namespace", "namespace with Pods", namespace, report.fleet.pod_index.by_namespace
+        )
+    if workload is None:
+        found = Selection(pool, claim, namespace=namespace)
+    else:
+        found = Selection(pool, claim, _find_workload(report, _qualified(workload, namespace)))
     if not next_window:
         return found
     pools = _pools_of(report, found)
@@ -69,6 +92,13 @@ def select(
     }
     until = max((w.end for w in windows.values()), default=report.plan.now + WITHOUT_WINDOW)
     return replace(found, windows=windows, until=min(until, report.plan.until))
+
+
+def _qualified(workload: str, namespace: str | None) -> str:
+    """Return the value of ``--workload`` with the namespace in front of it."""
+    if namespace is None or workload.startswith(f"{namespace}/"):
+        return workload
+    return f"{namespace}/{workload}"
 
 
 def _unknown(flag: str, kind: str, name: str, known: Iterable[str]) -> SelectionError:
@@ -140,16 +170,25 @@ def pods_of(report: Report, workload: Workload) -> list[Pod]:
     return [pod for pod in pods if _owner_of(pod) == workload.identity]
 
 
-def _claims_of(report: Report, workload: Workload) -> list[Claim]:
-    return [each.claim for each in report.comparison.replicas.get(workload, ()) if each.claim]
+def _hosts_of(report: Report, selection: Selection) -> list[Claim] | None:
+    """Return the NodeClaims that run the selected workloads, or None if all workloads are selected."""
+    if selection.workload is None and selection.namespace is None:
+        return None
+    return [
+        replica.claim
+        for workload, replicas in report.comparison.replicas.items()
+        if selection.includes(*workload.identity)
+        for replica in replicas
+        if replica.claim is not None
+    ]
 
 
 def _pools_of(report: Report, selection: Selection) -> set[str]:
     pools = set(report.fleet.node_pools) if selection.pool is None else {selection.pool}
     if selection.claim is not None:
         pools &= {selection.claim.pool}
-    if selection.workload is not None:
-        pools &= {claim.pool for claim in _claims_of(report, selection.workload)}
+    if (hosts := _hosts_of(report, selection)) is not None:
+        pools &= {claim.pool for claim in hosts}
     return pools
 
 
@@ -158,7 +197,8 @@ def narrow(report: Report, selection: Selection) -> Report:
     pools = _pools_of(report, selection)
     workload = selection.workload
     windows = selection.windows
-    hosts = None if workload is None else {claim.name for claim in _claims_of(report, workload)}
+    host_claims = _hosts_of(report, selection)
+    hosts = None if host_claims is None else {claim.name for claim in host_claims}
 
     def keeps(life: SimulatedNode) -> bool:
         if life.claim.pool not in pools or (hosts is not None and life.origin not in hosts):
@@ -195,7 +235,9 @@ def narrow(report: Report, selection: Selection) -> Report:
             for each in report.drift
             if each.pool.name in pools
         ],
-        comparison=report.comparison.narrowed(pools, keeps, workload),
+        comparison=report.comparison.narrowed(
+            pools, keeps, lambda each: selection.includes(*each.identity)
+        ),
         notes=[
             note
             for note in report.notes
@@ -216,8 +258,7 @@ def narrow(report: Report, selection: Selection) -> Report:
         risks=[
             risk
             for risk in report.risks
-            if risk.claim.name in claims
-            and (workload is None or _owner_of(risk.pod) == workload.identity)
+            if risk.claim.name in claims and selection.includes(*_owner_of(risk.pod))
         ],
     )
 

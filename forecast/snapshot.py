@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -21,6 +22,25 @@ class Snapshot:
     # The latest timestamp in the objects, which shows roughly when a dump was taken. None if the objects
     # have no valid timestamp.
     newest: datetime | None
+
+    def with_drift(self, names: Collection[str]) -> Snapshot:
+        """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""
+        if not names:
+            return self
+        claims = {
+            name: replace(claim, drifted=True) if name in names else claim
+            for name, claim in self.fleet.claims.items()
+        }
+        return replace(
+            self, fleet=replace(self.fleet, claims=claims), inputs=self.inputs.with_drift(names)
+        )
+
+    def with_graceful_drain(self, *, protect_last_replica: bool) -> Snapshot:
+        """Return the cluster as if the graceful drain were installed."""
+        rules = replace(self.fleet.drain_rules, is_preview=True)
+        if protect_last_replica:
+            rules = rules.keeping_last_replica()
+        return replace(self, fleet=replace(self.fleet, graceful_drain=True, drain_rules=rules))
 
     def as_if_active(self) -> Snapshot:
         """Return the cluster without suspensions and dry runs."""

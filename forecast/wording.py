@@ -50,3 +50,8 @@ def short_node_name(name: str) -> str:
     """Return a Node's name without its DNS domain, such as ``ip-10-0-1-2``. ``--node`` accepts this form."""
     host = name.partition(".")[0]
     return name if host.isdigit() else host
+
+
+def named_pools(names: Iterable[str], limit: int = 10) -> str:
+    """Return a phrase such as "NodePool api" or "NodePools api, web"."""
+    return named("NodePool", names, limit)

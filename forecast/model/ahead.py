@@ -24,6 +24,7 @@ from hooks.rotation.policy.timetable import Timetable
 _NEVER_ROTATED: Final = frozenset({Reason.OPTED_OUT, causes.NOT_READY, Reason.MALFORMED_STATE})
 """The causes for which the controller knows that a node needs no time in a window."""
 _LARGE_POOL: Final = 50
+_QUICK_SURPRISES: Final = 5
 _MAX_PLAN_AGE: Final = timedelta(hours=6)
 """How long the plan of a large NodePool is reused while every rotation starts as planned, to save time."""
 
@@ -42,6 +43,8 @@ class AheadPredictor:
         self._demands_of: tuple[date, Exclusion | None] | None = None
         self._turns: dict[str, datetime] = {}
         self._reusable_until: datetime | None = None
+        self._surprises = 0
+        """The number of attempts since the last plan that did not go as planned."""
         self._has_loads = False
         self._review_at: datetime | None = None
 
@@ -74,7 +77,17 @@ class AheadPredictor:
         records = node.trigger == "Ahead" and self.plan.until is not None
         self._until = self.plan.until if records else self._until
         if records or node.rotation is None or self._turns.get(node.claim.name) != now:
+            self._surprises += 1
+        if self._surprises > self._tolerated_surprises():
             self._reusable_until = None
+
+    def _tolerated_surprises(self) -> int:
+        """Return how many attempts may deviate from the plan before it is computed again.
+
+        The cost of a plan grows with the nodes. If each deviation caused one, the cost of a forecast would
+        grow with their square.
+        """
+        return len(self._nodes) // _LARGE_POOL * (_QUICK_SURPRISES if self._quick else 1)
 
     def _waiting(self, names: Iterable[str]) -> list[SimulatedNode]:
         nodes = (self._nodes[name] for name in names)
@@ -109,6 +122,7 @@ class AheadPredictor:
             backlog = backlog.with_loads(loads_of(contested, loads))
         self.plan = plan_ahead(backlog, self._until)
         self._reusable_until = None
+        self._surprises = 0
         if self._quick or len(demands) > _LARGE_POOL:
             times = self.plan.times
             self._turns = backlog.turns_with(times) if times else backlog.turns

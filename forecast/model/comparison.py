@@ -103,18 +103,21 @@ class Comparison(NamedTuple):
         return self.planned or self.drain_only or self.alone
 
     def narrowed(
-        self, pools: Container[str], keeps: Callable[[SimulatedNode], bool], only: Workload | None
+        self,
+        pools: Container[str],
+        keeps: Callable[[SimulatedNode], bool],
+        includes: Callable[[Workload], bool],
     ) -> Comparison:
-        """Return the comparison of the nodes that ``keeps`` accepts, and of one workload or all."""
+        """Return the comparison of the nodes that ``keeps`` accepts, and of the included workloads."""
 
         def narrow(side: Side) -> Side:
             drains = [drain for drain in side.drains if keeps(drain.life)]
             lives = {drain.life for drain in drains}
-            outages = [o for o in side.outages if o.life in lives and only in {None, o.workload}]
+            outages = [o for o in side.outages if o.life in lives and includes(o.workload)]
             moves = {
                 workload: [move for move in own if move.drain.life in lives]
                 for workload, own in side.moves.items()
-                if only in {None, workload}
+                if includes(workload)
             }
             names = (name for name in side.pools if name in pools)
             times = {life: time for life, time in side.extra_node_times.items() if keeps(life)}

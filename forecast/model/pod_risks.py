@@ -21,6 +21,7 @@ from forecast.model.obstacles import (
 )
 from forecast.model.plan import Plan
 from forecast.model.replicas import Replica
+from forecast.model.scaled_budgets import scaled_budgets
 from hooks import names
 from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.jobs import cannot_start, is_awaited
@@ -36,6 +37,7 @@ from hooks.rotation.policy.schedule import deadline, duration_or_none
 POD_WITHOUT_OWNER: Final = "PodWithoutOwner"
 JOB_INTERRUPTED: Final = "JobInterrupted"
 PDB_EXHAUSTED: Final = "PDBExhausted"
+PDB_CLOSES: Final = "PDBClosesAtMinimum"
 GRACE_PERIOD_TOO_LONG: Final = "PodGracePeriodTooLong"
 ALL_REPLICAS_DOWN: Final = "AllReplicasDown"
 REPLICAS_ON_ONE_NODE: Final = "ReplicasOnOneNode"
@@ -71,6 +73,17 @@ EXPLANATIONS: Final = MappingProxyType(
         PDB_EXHAUSTED: (
             Meaning("a PodDisruptionBudget allows no eviction now, which blocks a drain"),
             "Repair the workload's Pods that are not Ready before the node is drained.",
+        ),
+        PDB_CLOSES: (
+            Meaning(
+                "a PodDisruptionBudget allows no eviction while its workload is scaled down",
+                "if that is so in the maintenance windows, the node cannot be rotated, and its Pods"
+                " may be force-deleted when it expires",
+            ),
+            (
+                "Replace minAvailable by maxUnavailable: 1 in the PodDisruptionBudget, or raise the"
+                " autoscaler's minReplicas."
+            ),
         ),
         GRACE_PERIOD_TOO_LONG: (
             Meaning(
@@ -198,6 +211,9 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
                 detail = "is killed if it is still running at"
                 risks.append(PodRisk(JOB_INTERRUPTED, move.replica.pod, claim, detail, move.left))
     risks += _outage_risks(fleet, comparison, policies)
+    for each in scaled_budgets(fleet, comparison.replicas):
+        if each.replica.claim is not None:
+            risks.append(PodRisk(PDB_CLOSES, each.replica.pod, each.replica.claim, each.detail))
     order = list(EXPLANATIONS)
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
 

@@ -17,7 +17,9 @@ from hooks.rotation.policy.schedule import failure_pause
 from hooks.rotation.policy.windows import format_clock
 
 SHORT_OF_TIME: Final = frozenset({causes.WINDOWS_FULL, causes.NO_WINDOW, Reason.WORKLOAD_BUSY})
-_DUE_TOO_LATE: Final = SHORT_OF_TIME | {causes.DUE_TOO_LATE, Reason.EXCLUDED, Reason.FROZEN}
+_QUEUED: Final = SHORT_OF_TIME | {Reason.EXCLUDED, Reason.FROZEN}
+"""The causes that more rotations can remove. A node may expire in a holiday because it queued before it."""
+_DUE_TOO_LATE: Final = _QUEUED | {causes.DUE_TOO_LATE}
 """The causes that an earlier start can remove."""
 _JOBS: Final = frozenset[str]({Reason.JOB_PROTECTED, Reason.JOB_RUNNING})
 _FAILURES: Final = frozenset({causes.ATTEMPTS_FAILED})
@@ -39,7 +41,7 @@ class PolicyChange(NamedTuple):
     description: str
     """The change as an instruction, such as "set rotateAhead to true"."""
     policy: Policy
-    codes: frozenset[str] = SHORT_OF_TIME
+    codes: frozenset[str] = _QUEUED
     """The causes of a late node that the change may remove."""
     affects_nodes: bool = False
     """Whether the change alters which Pods block a rotation, so that the nodes must be examined again."""
@@ -88,10 +90,10 @@ def ever_wider_windows(policy: Policy) -> Iterator[tuple[str, tuple[Window, ...]
     """Yield instructions for longer or more maintenance windows, with their results, up to all hours."""
     single = list(_window_changes(policy))
     yield from ((change.description, change.policy.windows) for change in single)
-    if single and single[0].codes == SHORT_OF_TIME:
+    if single and single[0].codes == _QUEUED:
         longer = single[0]
         for change in _window_changes(longer.policy):
-            first = "" if change.codes == SHORT_OF_TIME else f"{longer.description}, "
+            first = "" if change.codes == _QUEUED else f"{longer.description}, "
             yield first + change.description, change.policy.windows
     always = Window(policy.windows[0].timezone, _EVERY_DAY, 0, _MINUTES_PER_DAY)
     if always not in policy.windows:
@@ -113,7 +115,7 @@ def _timing_changes(policy: Policy) -> Iterator[PolicyChange]:
         yield PolicyChange(
             f"set ageThreshold to {format_manifest_duration(age)}",
             replace(policy, age_threshold=age),
-            SHORT_OF_TIME | {causes.DUE_TOO_LATE},
+            _DUE_TOO_LATE,
         )
     if policy.cooldown_after > SHORT_PAUSE:
         yield PolicyChange(

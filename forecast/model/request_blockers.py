@@ -24,6 +24,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance, specificity
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.windows import format_clock
 from hooks.rotation.successor.nodepool_limits import instance_capacity, limits_blocking_successor
 
@@ -83,6 +84,8 @@ class _Editor:
     def raise_limits(self) -> Iterator[str]:
         """Raise the limits that leave no room for a new node."""
         for pool in (pool for pool in self._pools() if pool.limits and not pool.static):
+            if is_retired(pool):
+                continue
             obs = self.fleet.observation(pool, self._now)
             if any(pool.used.get(key, 0) >= limit for key, limit in pool.limits.items()) or any(
                 limits_blocking_successor(obs, self.fleet, claim, in_its_place=False)

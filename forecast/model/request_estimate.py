@@ -44,6 +44,10 @@ NO_POLICY: Final = (
     "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
     " matches the NodePool's labels."
 )
+_NO_OBSTACLES: Final = frozenset(
+    {ObjectCode.DRIFT_OUTSIDE_WINDOWS, ObjectCode.DRIFTED_NODES_STAY, ObjectCode.RECREATE_UNNEEDED}
+)
+"""The findings about a NodePool's settings that delay no requested rotation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +189,7 @@ def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[st
     yield from (
         finding.message
         for finding in unrotatable_findings(policy, pool)
-        if finding.code not in {ObjectCode.DRIFT_OUTSIDE_WINDOWS, ObjectCode.RECREATE_UNNEEDED}
+        if finding.code not in _NO_OBSTACLES
     )
     if pool.static and policy.fallback and not policy.recreate:
         yield (

@@ -35,9 +35,9 @@ class PoolForecast:
         return sorted(time for time in times if time < self.now + span)
 
     @property
-    def drifted_replaced(self) -> int:
-        """The number of drifted nodes that are replaced before they expire."""
-        return sum(bool(n.rotation or n.drift) for n in self.nodes if n.claim.drifted)
+    def karpenters_drift(self) -> list[datetime]:
+        """The times at which Karpenter itself begins to replace Drifted nodes."""
+        return [node.drift.start for node in self.nodes if node.drift]
 
 
 def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, PoolForecast]:
@@ -63,11 +63,19 @@ def forecast_alone(fleet: Fleet, pool: str, now: datetime, assumed: Assumptions)
 
 
 def compare_with_today(
-    fleet: Fleet, alone: Plan, today: Mapping[str, PoolForecast], after: Mapping[str, PoolForecast]
+    fleets: tuple[Fleet, Fleet],
+    alone: Plan,
+    today: Mapping[str, PoolForecast],
+    after: Mapping[str, PoolForecast],
 ) -> Comparison:
-    """Return the comparison of ``noderotation plan``, with the unchanged cluster as its side ``alone``."""
+    """Return the comparison of ``noderotation plan``, with the unchanged cluster as its side ``alone``.
 
-    def measured(forecasts: Mapping[str, PoolForecast], zone: str | None) -> Comparison:
+    ``fleets`` are the cluster today and after the changes.
+    """
+
+    def measured(
+        fleet: Fleet, forecasts: Mapping[str, PoolForecast], zone: str | None
+    ) -> Comparison:
         pools = [
             PoolPlan(fleet.node_pools[name], each.policy, each.nodes, (), (), ())
             for name, each in sorted(forecasts.items())
@@ -76,9 +84,10 @@ def compare_with_today(
         policies = tuple(each.policy for each in pools if each.policy)
         return compare(replace(fleet, policies=policies), plan, alone)
 
-    result = measured(after, None)
-    if today or fleet.graceful_drain:
-        return result._replace(alone=measured(today, result.hours.timezone).expected)
+    unchanged, changed = fleets
+    result = measured(changed, after, None)
+    if today or unchanged.graceful_drain:
+        return result._replace(alone=measured(unchanged, today, result.hours.timezone).expected)
     return result
 
 
@@ -87,11 +96,15 @@ def withdrawals(
 ) -> Iterator[tuple[str, str]]:
     """Yield the name of each NodePool whose changes do harm, with a clause that describes the harm."""
     changed = {each.pool.name: each for each in needs if each.is_changed}
-    harms = {
-        name: harm
-        for each in needs
-        if (name := each.pool.name) in after and (harm := _harm(each, before[name], after[name]))
-    }
+    by_name = {each.pool.name: each for each in needs if each.pool.name in after}
+    harms = {}
+    for name, each in by_name.items():
+        # What one NodePool gains from blocked drift can outweigh what those linked to it lose.
+        group = (
+            [each] if each.is_skipped else [by_name[other] for other in sorted(after[name].linked)]
+        )
+        if harm := _harm(name, group, before, after):
+            harms[name] = harm
     for name, harm in harms.items():
         suspects = [each for other, each in changed.items() if other in after[name].linked]
         if name in changed:
@@ -108,14 +121,35 @@ def _gain(before: PoolForecast, after: PoolForecast) -> int:
     return len(before.expiries(span)) - len(after.expiries(span))
 
 
-def _harm(needs: Needs, before: PoolForecast, after: PoolForecast) -> str:
-    """Return a clause if, at any time, more nodes have expired than without the changes."""
-    span = min(before.span, after.span)
-    old = before.expiries(span)
-    new = after.expiries(span)
-    for time in new:
-        if (more := bisect_right(new, time) - bisect_right(old, time)) > 0:
-            return f"{counted(more, 'more node')} would expire by {local(time, UTC)}"
-    if needs.adds_drift and (more := before.drifted_replaced - after.drifted_replaced) > 0:
-        return f"{counted(more, 'more node')} would stay Drifted"
+def _harm(
+    pool: str,
+    group: Sequence[Needs],
+    before: Mapping[str, PoolForecast],
+    after: Mapping[str, PoolForecast],
+) -> str:
+    """Return a clause if, at any time, more of the NodePool's nodes have expired than without the changes.
+
+    A Drifted node that Karpenter replaces at any hour counts like an expired one. Each such replacement
+    that the changes prevent in ``group`` therefore makes up for one more expiry in ``group``.
+    """
+    names = [each.pool.name for each in group]
+    span = min(side[name].span for side in (before, after) for name in names)
+    own_span = min(before[pool].span, after[pool].span)
+    old, new = (
+        {name: side[name].expiries(own_span if name == pool else span) for name in names}
+        for side in (before, after)
+    )
+    prevented = sorted(
+        time
+        for each in group
+        if each.takes_over_drift
+        for time in before[each.pool.name].karpenters_drift
+    )
+    for time in new[pool]:
+        more = {
+            name: bisect_right(new[name], time) - bisect_right(old[name], time) for name in names
+        }
+        lost = sum(count for count in more.values() if count > 0)
+        if more[pool] > 0 and lost > bisect_right(prevented, time):
+            return f"{counted(more[pool], 'more node')} would expire by {local(time, UTC)}"
     return ""

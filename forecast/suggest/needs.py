@@ -15,7 +15,8 @@ from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
+from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, drift_budgets_of, parse_disruption
+from forecast.recommended import RECOMMENDED_POLICY
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
@@ -23,8 +24,7 @@ from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Wi
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.schedule import compute_schedule
-from hooks.rotation.policy.unrotatable import could_surge
-from hooks.rotation.policy.windows import open_occurrence
+from hooks.rotation.policy.unrotatable import could_surge, is_retired
 from hooks.rotation.successor.nodepool_limits import (
     instance_capacity,
     limits_blocking_successor,
@@ -56,6 +56,13 @@ class Request:
         """The assumptions under which the suggested policies are compared with the existing ones."""
         return Assumptions(provisioning=self.provisioning, drain=self.drain)
 
+    def windows_for(self, policy: Policy | None) -> tuple[Window, ...]:
+        """Return the hours that the user allows: those of the flags, of ``policy``, or the default ones."""
+        if self.window is not None:
+            return (self.window,)
+        own = () if policy is None else tuple(window for window in policy.windows if window.days)
+        return own or (DEFAULT_WINDOW,)
+
     def includes(self, pool: str) -> bool:
         """Return whether the user wants a policy for the NodePool."""
         return pool not in self.skipped_pools and (not self.pools or pool in self.pools)
@@ -76,14 +83,14 @@ class Needs:
     """The expected duration of the longest Job for which the policy is to close nodes ahead."""
     adds_drift: bool = False
     """Whether the changes make noderotation rotate the Drifted nodes."""
-    outside_windows: int = 0
-    """The number of Drifted nodes that Karpenter replaces outside the windows if nothing is changed."""
-    left_out: Literal["skipped", "builtIn", "shortLived", "worse"] | None = None
-    """Why the NodePool stays as it is, with its current policy or without one."""
+    left_out: Literal["skipped", "retired", "shortLived", "worse"] | None = None
+    """Why the NodePool keeps its current policy or stays without one. Its drift may still be covered."""
     harm: str = ""
     """What the changes would have caused, if the NodePool is left out because they are worse."""
     drift_harm: str = ""
     """What ``rotateDrifted`` would have caused, if it was withdrawn."""
+    fallback: Needs | None = None
+    """The current policy with only the changes that cover drift, if it needs any."""
 
     @property
     def current(self) -> Policy | None:
@@ -106,15 +113,16 @@ class Needs:
         return self.changed.drift_is_held and not self.pool.drift_is_held
 
     def withdrawn(self, harm: str) -> Needs:
-        """Return the needs without the handling of drift, or else without any change."""
-        if self.policy is None or not self.adds_drift:
-            kept = replace(self, changed=self.pool, policy=self.current, job_time=ZERO)
-            return replace(kept, left_out="worse", harm=harm)
-        policy = replace(
-            self.policy, rotate_drifted=(self.current or DEFAULT_POLICY).rotate_drifted
+        """Return the needs with only the changes that cover drift, or else without any change."""
+        if self.fallback is not None:
+            return replace(self.fallback, left_out="worse", harm=harm)
+        unchanged = Needs(self.pool, self.governance, self.pool, self.current)
+        return replace(
+            unchanged,
+            left_out=self.left_out or "worse",
+            harm=self.harm or harm,
+            drift_harm=harm if self.adds_drift and self.current else "",
         )
-        pool = replace(self.changed, drift_is_held=self.pool.drift_is_held)
-        return replace(self, policy=policy, changed=pool, adds_drift=False, drift_harm=harm)
 
 
 def is_suggested(name: str) -> bool:
@@ -135,31 +143,53 @@ def needs_of(
     as_is = Needs(pool, governance, pool, current)
     if not request.includes(pool.name):
         return replace(as_is, left_out="skipped")
-    if pool.built_in:
-        return replace(as_is, left_out="builtIn")
+    if is_retired(pool):
+        return replace(as_is, left_out="retired")
+    only_drift = as_is
+    if current is not None and is_usable(current, pool, now):
+        only_drift = _covering_drift(as_is, current, fleet, now)
     policy = _with_flags(current or _first_policy(fleet, governance), request)
-    if pool.name in request.recreate or _needs_recreate(fleet, obs, policy):
+    if pool.name in request.recreate or _needs_recreate(fleet, obs, policy, current):
         policy = own_recreate_policy(policy).policy
+        if current is None:
+            # Recreate leaves the choice of the new node to Karpenter.
+            policy = replace(policy, required=DEFAULT_POLICY.required)
     if not (current and current.windows == policy.windows and is_usable(policy, pool, now)):
         if (fitted := _fitted(policy, pool, now)) is None:
-            return replace(as_is, left_out="shortLived")
+            return replace(only_drift, left_out="shortLived")
         policy = fitted
     limits = _raised_limits(fleet, obs, recreate=policy.recreate)
     changed = replace(pool, limits={**pool.limits, **limits})
-    is_active = not (fleet.suspended or policy.suspend or policy.dry_run)
-    has_room = len(disruption_of(fleet, pool.name).budgets) < MAX_BUDGETS
-    outside = sum(not open_occurrence(policy.windows, n.drift.start) for n in today if n.drift)
-    is_stuck = (
-        pool.drift_is_held and not policy.rotate_drifted and any(n.claim.drifted for n in today)
-    )
-    if is_active and (is_stuck or (outside and has_room)):
-        policy = replace(policy, rotate_drifted=True)
-        changed = replace(changed, drift_is_held=True)
-        as_is = replace(as_is, adds_drift=True, outside_windows=outside)
     is_fine = current and not any(n.cause or (n.rotation and n.rotation.last_chance) for n in today)
     keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS
     job_time = ZERO if keeps_jobs else longest_protected_job(fleet, obs)
-    return replace(as_is, changed=changed, policy=policy, job_time=job_time)
+    needs = replace(as_is, changed=changed, job_time=job_time)
+    fallback = only_drift if only_drift.is_changed else None
+    return replace(_covering_drift(needs, policy, fleet, now), fallback=fallback)
+
+
+def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> Needs:
+    """Return the needs with ``policy``, changed so that Drifted nodes are replaced in its windows.
+
+    This does not depend on whether a node is Drifted today, because the next image drifts them all.
+    """
+    pool = needs.pool
+    disruption = disruption_of(fleet, pool.name)
+    is_active = not (fleet.suspended or policy.suspend or policy.dry_run)
+    budgets = drift_budgets_of(disruption)
+    is_scheduled = not pool.drift_is_held and budgets.allow_only(policy.windows, now)
+    if not is_active or (is_scheduled and not policy.rotate_drifted):
+        return replace(needs, policy=policy)
+    # AWS does not support changes to a built-in NodePool.
+    can_block = len(disruption.budgets) < MAX_BUDGETS and not pool.built_in
+    changed = replace(needs.changed, drift_is_held=pool.drift_is_held or can_block)
+    was_covered = pool.drift_is_held and needs.current is not None and needs.current.rotate_drifted
+    return replace(
+        needs,
+        policy=replace(policy, rotate_drifted=True),
+        changed=changed,
+        adds_drift=changed.drift_is_held and not was_covered,
+    )
 
 
 def disruption_of(fleet: Fleet, pool: str) -> Disruption:
@@ -195,17 +225,16 @@ def _first_policy(fleet: Fleet, governance: Governance) -> Policy:
     """Return the settings for a NodePool without a valid policy. Policies that conflict pass on theirs."""
     tied = [p for p in fleet.policies if isinstance(p, Policy) and p.name in governance.names]
     if not tied:
-        return replace(DEFAULT_POLICY, by_calendar=True)
+        return RECOMMENDED_POLICY
     exclusions = tuple(dict.fromkeys(each for policy in tied for each in policy.exclusions))
     return replace(tied[0], name="", exclusions=exclusions)
 
 
 def _with_flags(policy: Policy, request: Request) -> Policy:
-    own = tuple(window for window in policy.windows if window.days)
     timeout = 2 * (request.provisioning or ZERO)
     return replace(
         policy,
-        windows=(request.window,) if request.window else own or (DEFAULT_WINDOW,),
+        windows=request.windows_for(policy),
         ready_timeout=max(policy.ready_timeout, timeout),
         retry_backoff=max(policy.retry_backoff, timeout),
         provisioning_estimate=request.provisioning or policy.provisioning_estimate,
@@ -223,14 +252,14 @@ def _fitted(policy: Policy, pool: Pool, now: datetime) -> Policy | None:
     return weakest if suits(weakest, pool, now) else None
 
 
-def _needs_recreate(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
+def _needs_recreate(fleet: Fleet, obs: Observation, policy: Policy, current: Policy | None) -> bool:
     """Return whether the NodePool can get a new node only in the place of an old one."""
     if policy.may_forgo_successor:
         return False
     if obs.pool.static:
         return True
     # The user has asked for a way back, which Recreate lacks. The limits are raised instead.
-    if policy.move_first:
+    if current is not None and current.move_first:
         return False
     return bool(
         _exceeded_limits(fleet, obs, recreate=False)

@@ -5,20 +5,28 @@ from __future__ import annotations
 import json
 import shlex
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import partial
 from typing import Final
 
 from forecast.model.fleet import Fleet
-from forecast.suggest.needs import GIB, Needs, disruption_of
+from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for
+from forecast.recommended import DRIFT_BUDGET
+from forecast.suggest.needs import GIB, Needs, Request, disruption_of
 from forecast.suggest.selectors import POLICY_LABEL
-from forecast.wording import counted
+from hooks import names
 from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.quantity import format_quantity
+from hooks.rotation.policy.consolidation import ALWAYS, pauses_between
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
 
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
+_RETIRED: Final = "retired"
+"""An annotation for the template. Its only purpose is to drift the nodes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,14 +34,14 @@ class PoolChange:
     """One change to some NodePools."""
 
     purpose: str
-    """A phrase that says why, and that can follow "Run this"."""
+    """An instruction that says why, and what else the change causes. It has no final period."""
     patch: Mapping[str, object]
     """The change as a JSON merge patch."""
     pools: tuple[str, ...] = ()
     required: bool = True
     """Whether the forecast assumes the change."""
     drifts: bool = False
-    """Whether the change alters the template, so that Karpenter replaces the existing nodes."""
+    """Whether the change alters the template, so that the existing nodes become Drifted."""
     label: str = ""
     """The argument of ``kubectl label``, if the change concerns only a label."""
     fixes: Code | None = None
@@ -52,50 +60,92 @@ class PoolChange:
         )
 
 
-def pool_changes(needs: Sequence[Needs], changed: Fleet) -> list[PoolChange]:
+def pool_changes(
+    needs: Sequence[Needs], changed: Fleet, request: Request, now: datetime
+) -> list[PoolChange]:
     """Return the changes that turn each NodePool into its counterpart in ``changed``, and optional ones.
 
-    The changes are in the order in which to make them. A label comes after the change that it relies on.
+    The changes are in the order in which to make them. Drift is blocked first, because a higher limit or a
+    changed template could otherwise let Karpenter replace nodes at once.
     """
-    alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
-    outside = sum(each.outside_windows for each in needs if each.takes_over_drift)
-    for each in (each for each in needs if not each.left_out):
-        for change in _changes_of(each, changed, outside):
-            alike[change.command].append((change, each.pool.name))
-    merged = [replace(same[0][0], pools=tuple(name for _, name in same)) for same in alike.values()]
-    return sorted(
-        merged, key=lambda change: (not change.required, bool(change.label), change.purpose)
+    kinds = (
+        _block_drift,
+        _raise_limits,
+        _label,
+        _limit_drains,
+        partial(_retire, request=request, now=now),
+    )
+    changes: list[PoolChange] = []
+    for kind in kinds:
+        alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
+        for each in needs:
+            if not each.is_skipped and (change := kind(each, changed)):
+                alike[change.command].append((change, each.pool.name))
+        changes += (replace(same[0][0], pools=tuple(n for _, n in same)) for same in alike.values())
+    return changes
+
+
+def _block_drift(needs: Needs, changed: Fleet) -> PoolChange | None:
+    if not needs.takes_over_drift:
+        return None
+    # A merge patch replaces the whole list.
+    budgets = list(disruption_of(changed, needs.pool.name).budgets)
+    purpose = "Stop Karpenter from replacing Drifted nodes at any hour"
+    return PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
+
+
+def _raise_limits(needs: Needs, changed: Fleet) -> PoolChange | None:
+    limits = {
+        name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
+        for name, amount in changed.node_pools[needs.pool.name].limits.items()
+        if amount != needs.pool.limits[name]
+    }
+    if not limits:
+        return None
+    return PoolChange(
+        "Raise the limits, so that they allow a new node", {"spec": {"limits": limits}}
     )
 
 
-def _changes_of(needs: Needs, changed: Fleet, outside: int) -> Iterator[PoolChange]:
-    old = needs.pool
-    new = changed.node_pools[needs.pool.name]
-    if needs.takes_over_drift:
-        # A merge patch replaces the whole list.
-        budgets = list(disruption_of(changed, new.name).budgets)
-        purpose = (
-            f"so that Karpenter does not replace {counted(outside, 'Drifted node')} outside the"
-            " maintenance windows"
-        )
-        yield PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
-    limits = {
-        name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
-        for name, amount in new.limits.items()
-        if amount != old.limits[name]
-    }
-    if limits:
-        yield PoolChange(
-            "so that the NodePool's limits allow a new node", {"spec": {"limits": limits}}
-        )
-    value = new.labels.get(POLICY_LABEL)
-    if value != old.labels.get(POLICY_LABEL):
-        yield PoolChange(
-            "so that the right RotationPolicy selects the NodePool",
-            {"metadata": {"labels": {POLICY_LABEL: value}}},
-            label=f"{POLICY_LABEL}={value}",
-        )
-    if old.termination_grace_period is None:
-        purpose = f"so that future drains force-delete Pods after {_GRACE} instead of hanging"
-        patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
-        yield PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)
+def _label(needs: Needs, changed: Fleet) -> PoolChange | None:
+    value = changed.node_pools[needs.pool.name].labels.get(POLICY_LABEL)
+    if value == needs.pool.labels.get(POLICY_LABEL):
+        return None
+    return PoolChange(
+        "Label the NodePools, so that the right policy selects them",
+        {"metadata": {"labels": {POLICY_LABEL: value}}},
+        label=f"{POLICY_LABEL}={value}",
+    )
+
+
+def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
+    # Unless noderotation has taken over drift, Karpenter would replace all nodes at once.
+    is_safe = needs.changed.drift_is_held and needs.policy and needs.policy.rotate_drifted
+    if needs.left_out or not is_safe or needs.pool.termination_grace_period is not None:
+        return None
+    purpose = (
+        f"Let future drains force-delete Pods after {_GRACE} instead of hanging ({Code.TGP_UNSET})."
+        " This drifts all nodes, which are then rotated in the windows"
+    )
+    patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
+    return PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)
+
+
+def _retire(needs: Needs, changed: Fleet, *, request: Request, now: datetime) -> PoolChange | None:
+    """Return the change with which Karpenter moves the Pods to other NodePools, in the windows."""
+    if needs.left_out != "retired" or not changed.claims_of(needs.pool.name):
+        return None
+    # Karpenter drains a node only when the new one is Ready, so it must stop before the window ends.
+    pauses = pauses_between(request.windows_for(needs.current), DEFAULT_POLICY.ready_timeout, now)
+    budgets = [b for b in disruption_of(changed, needs.pool.name).budgets if b != DRIFT_BUDGET]
+    budgets += (each for pause in pauses if (each := budget_for(pause, DRIFTED)) not in budgets)
+    if ALWAYS in pauses or len(budgets) > MAX_BUDGETS:
+        return None
+    purpose = (
+        "Let Karpenter empty the NodePool that has a limit of 0. This drifts all its nodes, and allows"
+        " their replacement only in the windows"
+    )
+    # One patch has both parts, so that the nodes never drift without the budgets.
+    template = {"metadata": {"annotations": {_RETIRED: names.TRUE}}}
+    patch = {"spec": {"disruption": {"budgets": budgets}, "template": template}}
+    return PoolChange(purpose, patch, required=False, drifts=True)

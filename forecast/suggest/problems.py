@@ -12,7 +12,7 @@ from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
 from forecast.suggest.needs import Needs, Request
-from hooks.rotation.model.codes import Code, ObjectCode
+from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
@@ -46,7 +46,7 @@ def find_problems(
     for each in (each for each in needs if not each.is_skipped):
         name = each.pool.name
         problems += _left_out(each, request)
-        if each.pool.built_in:
+        if each.left_out == "retired":
             continue
         late = [(n.cause.code, n) for n in expected.get(name, ()) if n.cause and n.missed]
         problems += _grouped("expires", name, late)
@@ -87,10 +87,10 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
     has_new_hours = current and request.window and current.windows != (request.window,)
     is_refused = has_new_hours or (current and pool.name in request.recreate)
     outcome: Outcome = "unchanged" if is_refused else "notRotated"
-    if needs.left_out == "builtIn":
-        meaning = "the NodePool is built into EKS Auto Mode"
-        advice = "Create your own NodePool for these Pods, with the same nodeClassRef."
-        yield Problem("notRotated", pool.name, ObjectCode.BUILT_IN_NODEPOOL, meaning, advice)
+    if needs.left_out == "retired":
+        meaning = "it has a limit of 0, and noderotation cannot move nodes to another NodePool"
+        advice = "If you are retiring the NodePool, leave that to Karpenter."
+        yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, advice)
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
         meaning = f"with expireAfter: {life}, nodes would expire between two maintenance windows"

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from forecast.check_report import PoolSchedule, Row, build_check_report
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison
+from forecast.model.fleet import Fleet
+from forecast.model.pod_risks import EXPLANATIONS, PDB_CLOSES
+from forecast.model.replicas import replicas_of
+from forecast.model.scaled_budgets import scaled_budgets
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING
 from forecast.recommended import DRIFT_BUDGET
@@ -25,8 +29,9 @@ from forecast.suggest.needs import Needs, Request, disruption_of, needs_of
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
+from forecast.suggest.steps import Step, steps_of
 from forecast.suggest.tuning import pessimistic, tune
-from forecast.wording import counted, named
+from forecast.wording import counted, named_pools
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 
 
@@ -38,6 +43,7 @@ class Suggestion:
     request: Request
     drafts: Sequence[Draft]
     changes: Sequence[PoolChange]
+    steps: Sequence[Step]
     problems: Sequence[Problem]
     findings: Sequence[Row]
     """What ``noderotation check`` reports once the policies and the required changes are applied."""
@@ -78,13 +84,17 @@ class Suggestion:
         return fatal or any(each.outcome not in {"atRisk", "forced"} for each in self.problems)
 
 
-def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
+def suggest(
+    cluster: Snapshot, now: datetime, request: Request, progress: Callable[[str], None]
+) -> Suggestion:
     """Return the mildest policies that the forecast finds to work, and to be no worse than the current ones.
 
+    ``progress`` is called with a phrase for each stage of the work.
     Raise :class:`forecast.model.event_queue.ForecastTooLarge` if there are too many rotations to simulate.
     """
     fleet = cluster.fleet
     active = cluster.as_if_active().fleet
+    progress("Simulating the cluster as it is")
     today = forecast_pools(active, now, request)
 
     def unchanged(pool: str, span: timedelta) -> PoolForecast:
@@ -101,10 +111,14 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:
-        needs, slow_nodes = tune(fleet, mildest, now, slow, request.span)
+        # A new policy comes with the rest of the recommended set-up.
+        installs = any(each.policy and not each.current for each in mildest)
+        base = cluster.with_graceful_drain(protect_last_replica=True) if installs else cluster
+        needs, slow_nodes = tune(base.fleet, mildest, now, slow, request.span, progress)
+        progress("Testing the policies")
         drafts = draft_policies(needs, fleet.policies, now)
         drafts = [d for d in drafts if not all(each.is_skipped for each in d.members)]
-        applied = _applied(cluster, needs, drafts)
+        applied = _applied(base, needs, drafts)
         after = today
         if any(each.is_changed for each in needs):
             after = forecast_pools(applied.as_if_active().fleet, now, request)
@@ -121,11 +135,14 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
     spans = {name: each.span for name, each in after.items() if request.includes(name)}
     common = min(spans.values(), default=SHORTEST_SPAN)
     alone = build_alone(active, now, replace(request.assumed, span=common))
+    changes = pool_changes(needs, applied.fleet, request, now)
+    applies = any(draft.policy != draft.replaced for draft in drafts)
     return Suggestion(
         now,
         request,
         drafts,
-        pool_changes(needs, applied.fleet),
+        changes,
+        steps_of(changes, installs=installs, applies=applies),
         find_problems(needs, {name: e.nodes for name, e in after.items()}, slow_nodes, request),
         checked.rows,
         slow,
@@ -133,6 +150,7 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         [
             *_policy_notes(drafts, suspended=fleet.suspended),
             *_pool_notes(needs, request),
+            *_autoscaler_notes(applied.fleet),
             *(
                 note.text
                 for note in checked.notes
@@ -143,7 +161,7 @@ def suggest(cluster: Snapshot, now: datetime, request: Request) -> Suggestion:
         sum(len(before[name].expiries(span)) for name, span in spans.items()),
         list(_describe_drift([each for each in needs if each.pool.name in spans], after, now)),
         needs != mildest,
-        compare_with_today(active, alone, today, after),
+        compare_with_today((active, applied.fleet), alone, today, after),
         alone.assumed.span,
         cluster,
     )
@@ -184,9 +202,9 @@ def _describe_drift(
             f"With rotateDrifted: true, noderotation rotates {share} {counted(total, 'Drifted node')}"
             f" of {named_pools(each.pool.name for each in taken)} within {days}."
         )
-    for each in (each for each in needs if each.drift_harm and not each.left_out):
+    for each in (each for each in needs if each.drift_harm):
         yield (
-            f"The Drifted nodes of NodePool {each.pool.name} are left to Karpenter."
+            f"The Drifted nodes of NodePool {each.pool.name} are left as they are."
             f" If noderotation rotated them, {each.drift_harm}."
         )
 
@@ -228,6 +246,9 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
             and not (e.pool.static or e.pool.name in request.recreate)
             and not (e.current and e.current.recreate)
         ],
+        "Consider strategy: MoveFirst for {}. It can go back if Pods fail on a new node.": [
+            e for e, policy in new if not (policy.move_first or policy.recreate)
+        ],
         "Only reserved capacity is allowed in {}. If no reserved instance is spare, use --recreate.": [
             e for e, policy in new if not policy.recreate and allows_only_reserved_capacity(e.pool)
         ],
@@ -235,6 +256,16 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
     for text, affected in topics.items():
         if affected:
             yield text.format(named_pools(each.pool.name for each in affected))
+
+
+def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
+    if found := list(scaled_budgets(fleet, replicas_of(fleet, {}) if fleet.scalers else {})):
+        first = found[0]
+        more = (
+            f" The same applies to {counted(len(found) - 1, 'more workload')}." if found[1:] else ""
+        )
+        advice = EXPLANATIONS[PDB_CLOSES][1]
+        yield f"Warning {PDB_CLOSES}: Pod {first.replica.pod.key} {first.detail}.{more} {advice}"
 
 
 def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
@@ -245,11 +276,7 @@ def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
     }
     return {
         pool: f"To rotate {pool} a window later ({change.saving:.0%} less often), {change.description}."
+        " That drifts its nodes."
         for pool, change in changes.items()
         if change.saving >= WORTHWHILE_SAVING
     }
-
-
-def named_pools(names: Iterable[str], limit: int = 10) -> str:
-    """Return a phrase such as "NodePool api" or "NodePools api, web"."""
-    return named("NodePool", names, limit)

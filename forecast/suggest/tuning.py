@@ -54,8 +54,6 @@ class _Scope:
 
 
 def _rotate_ahead(policy: Policy, scope: _Scope) -> Policy:
-    if policy.rotate_ahead:
-        return policy
     # rotateAhead starts just in time for the policy's estimates, so they have to include the margin.
     # Estimates that the user has written into a policy stay.
     drain = scope.slow.drain
@@ -137,7 +135,12 @@ def pessimistic(needs: Iterable[Needs], request: Request) -> Assumptions:
 
 
 def tune(
-    fleet: Fleet, needs: Sequence[Needs], now: datetime, slow: Assumptions, span: timedelta | None
+    fleet: Fleet,
+    needs: Sequence[Needs],
+    now: datetime,
+    slow: Assumptions,
+    span: timedelta | None,
+    progress: Callable[[str], None],
 ) -> tuple[list[Needs], Results]:
     """Return the needs with the settings that save nodes, and the pessimistic forecast for those settings."""
     free = group_by_policy([each for each in needs if not each.left_out])
@@ -157,7 +160,7 @@ def tune(
     excludes = any(each.end > now for group in free for each in group.policy.exclusions)
     shortest = SHORTEST_SPAN if excludes else _SHORTEST_SLOW_SPAN
     tuner = _Tuner(list(plan_runs(initial_states_of(fleet, now), shortest, span)), now, slow)
-    tuned = tuner.tune(policies, scopes)
+    tuned = tuner.tune(policies, scopes, progress)
     settings = {pool: _restored(tuned[n], g.policy) for n, g in groups.items() for pool in g.names}
     return [replace(e, policy=settings.get(e.pool.name)) for e in needs], tuner.forecast(tuned)
 
@@ -183,22 +186,30 @@ def _restored(tuned: Policy, own: Policy) -> Policy:
 class _Tuner(Forecaster):
     """Finds the mildest policies that work."""
 
-    def tune(self, policies: Policies, scopes: Mapping[str, _Scope]) -> Policies:
+    def tune(
+        self, policies: Policies, scopes: Mapping[str, _Scope], progress: Callable[[str], None]
+    ) -> Policies:
         """Return the policies with the settings that save nodes. Only policies with a scope are changed."""
         # To save time, a setting is tried only on the NodePools that have late nodes. The other NodePools
         # are simulated again at the end. A setting may help only after a later one, so the rounds continue
         # until nothing helps.
+        progress("Simulating slow rotations")
         while runs := [run for run in self._runs if self._harm([run], policies)]:
-            tuned = self._improve(runs, policies, scopes)
+            tuned = self._improve(runs, policies, scopes, progress)
             if self._harm(self._runs, tuned).total() >= self._harm(runs, policies).total():
                 break
             policies = tuned
         return policies
 
     def _improve(
-        self, runs: Sequence[Run], policies: Policies, scopes: Mapping[str, _Scope]
+        self,
+        runs: Sequence[Run],
+        policies: Policies,
+        scopes: Mapping[str, _Scope],
+        progress: Callable[[str], None],
     ) -> Policies:
-        for step in _STEPS:
+        for number, step in enumerate(_STEPS, 1):
+            progress(f"Trying stronger settings: {number} of {len(_STEPS)}")
             for names, own in self._competing(runs, policies):
                 stronger = {n: step(policies[n], scopes[n]) for n in names if n in scopes}
                 trial = {**policies, **stronger}

@@ -85,6 +85,7 @@ class _Target(TypedDict):
 class _AutoscalerSpec(TypedDict):
     scaleTargetRef: _Target
     maxReplicas: StrictInt
+    minReplicas: NotRequired[StrictInt | None]
 
 
 class _AutoscalerShape(TypedDict):
@@ -97,7 +98,8 @@ def parse_autoscaler(value: object) -> Autoscaler:
     shape = from_object(_AutoscalerShape, value)
     meta, spec = shape["metadata"], shape["spec"]
     target, namespace = spec["scaleTargetRef"], meta.get("namespace") or ""
-    return Autoscaler(meta["name"], namespace, target["kind"], target["name"], spec["maxReplicas"])
+    limits = spec["maxReplicas"], _one_if_unset(spec.get("minReplicas"))
+    return Autoscaler(meta["name"], namespace, target["kind"], target["name"], *limits)
 
 
 def parse_controller(kind: str, value: object) -> Controller:

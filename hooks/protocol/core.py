@@ -7,6 +7,7 @@ validated.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from typing import Any, Final
@@ -121,6 +122,7 @@ def parse_pdb(value: object) -> Budget:
         never_allows=allows_none or sync_failed or expects_none or desired_healthy >= expected > 0,
         expected=expected,
         min_pods=min_available if isinstance(min_available, int) else 0,
+        min_percentage=_percentage(min_available),
         stale=stale,
         labels=meta.get("labels") or {},
         opens_with_more_pods=not (allows_none or sync_failed or expects_none),
@@ -129,6 +131,11 @@ def parse_pdb(value: object) -> Budget:
         written=_last_written(meta),
         changed=transition_time(status.get("conditions"), "DisruptionAllowed"),
     )
+
+
+def _percentage(value: object) -> int:
+    match = re.fullmatch(r"([0-9]{1,3})%", str(value))
+    return int(match[1]) if match else 0
 
 
 def _last_written(meta: ObjectMeta) -> ParsedTime:

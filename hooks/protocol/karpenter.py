@@ -272,6 +272,7 @@ def pool_from(shape: PoolShape) -> Pool:
         template_hash=annotations.get("template_hash", ""),
         static=spec.get("replicas") is not None,
         replicas=spec.get("replicas") or 0,
+        weight=spec.get("weight") or 0,
         auto_mode=auto_mode,
         built_in=auto_mode
         and (meta["name"] in _BUILT_IN_NODEPOOLS or _MANAGED_BY in labels.items()),

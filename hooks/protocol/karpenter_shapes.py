@@ -136,6 +136,7 @@ class PoolSpec(TypedDict, total=False):
     """The ``spec`` of a NodePool."""
 
     replicas: StrictInt | None
+    weight: StrictInt | None
     limits: Quantities | None
     template: Template | None
     disruption: OnErrorOmit[Disruption]

@@ -26,6 +26,7 @@ from noderotation.output.suggest.render import (
     suggestion_json,
     verdict_text,
 )
+from noderotation.progress import progress_reporter
 
 
 @click.command(
@@ -75,23 +76,25 @@ from noderotation.output.suggest.render import (
 def command(*, source: Source, request: Request, output: str) -> None:
     """Print RotationPolicies that rotate your nodes in the hours that you allow.
 
-    The command reads the given files, or else your cluster, and changes nothing. It tests the policies
-    with the forecast of `noderotation plan`, and chooses the mildest settings that work. The default hours
+    The command reads the given files, or else your cluster, and changes nothing. It starts from the
+    recommended set-up, and strengthens it until the forecast of `noderotation plan` passes. The default hours
     are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them, and never
     proposes a change under which more nodes expire.
 
-    Standard output has only the policies, so you can pipe it to `kubectl apply -f -`. Standard error has
-    their benefit and cost, the changes that your NodePools need, and what remains unsolved. The exit status
+    Standard output has only the policies, so save it as policies.yaml. Standard error has their benefit and
+    cost, the steps to follow in their order, and what remains unsolved. The exit status
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
     """
-    cluster, now = read_snapshot(source)
-    _check_pools(request, sorted(cluster.fleet.node_pools))
-    result = suggest(cluster, now, request)
+    # A redirected summary must stay a YAML comment.
+    with progress_reporter(only_on_terminal=True) as progress:
+        cluster, now = read_snapshot(source)
+        _check_pools(request, sorted(cluster.fleet.node_pools))
+        result = suggest(cluster, now, request, progress)
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     elif output == "cost":
         click.echo(verdict_text(result))
-        click.echo("# Omit `--output cost` to see the policies and the required changes.")
+        click.echo("# Omit `--output cost` to see the policies and the required steps.")
     else:
         _print_policies(result)
     if result.is_bad:
@@ -99,12 +102,13 @@ def command(*, source: Source, request: Request, output: str) -> None:
 
 
 def _print_policies(result: Suggestion) -> None:
-    """Print the policies and their summary, which is shortened if both would overflow the terminal."""
+    """Print the policies and their summary, which is shortened if it would overflow the terminal."""
     policies = (policies_yaml(result), False)
-    parts = [(verdict_text(result), True), (details_text(result), True), policies]
-    is_long = sum(len(text.splitlines()) for text, _ in parts) > SCREEN_HEIGHT
+    summary = [(verdict_text(result), True), (details_text(result), True)]
+    is_long = sum(len(text.splitlines()) for text, _ in summary) > SCREEN_HEIGHT
     if is_long and sys.stdout.isatty() and sys.stderr.isatty():
-        parts = [(brief_text(result), True), policies]
+        summary = [(brief_text(result), True)]
+    parts = [*summary, policies]
     # In a terminal, the rest would push the verdict off the screen.
     for text, is_summary in reversed(parts) if sys.stderr.isatty() else parts:
         click.echo(text, err=is_summary, nl=bool(text))

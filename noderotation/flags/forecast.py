@@ -6,6 +6,7 @@ A command receives the flags as two objects: a :class:`Source` (what to read) an
 
 from __future__ import annotations
 
+import gc
 from functools import wraps
 from typing import Final
 
@@ -24,6 +25,8 @@ from noderotation.flags.shared import (
 )
 from noderotation.flags.values import MAX_DURATION, SECOND, duration_flag
 
+_OBJECTS_BETWEEN_COLLECTIONS: Final = 100_000
+
 
 def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction: float) -> float:
     if not 0 <= fraction <= 1:
@@ -34,14 +37,19 @@ def _validate_fraction(_context: click.Context, _flag: click.Parameter, fraction
 
 
 def limited_forecast(command: Callback) -> Callback:
-    """Report a forecast that is too large to simulate as a usage error."""
+    """Prepare for a large forecast, and report one that is too large to simulate as a usage error."""
 
     @wraps(command)
     def wrapper(**values: object) -> None:
+        # A forecast keeps millions of objects, which the collector would otherwise scan again and again.
+        usual = gc.get_threshold()
+        gc.set_threshold(_OBJECTS_BETWEEN_COLLECTIONS)
         try:
             command(**values)
         except ForecastTooLarge as error:
             raise click.UsageError(f"{error} Choose a shorter period with --for.") from None
+        finally:
+            gc.set_threshold(*usual)
 
     return wrapper
 
@@ -92,6 +100,11 @@ what_if_flags: Final = combined(
             "Forecast as if rotations were neither suspended nor in dry-run mode. Use this flag to "
             "preview what will happen once you turn rotations on."
         ),
+    ),
+    click.option(
+        "--new-image",
+        is_flag=True,
+        help="Forecast as if a new machine image were released now, so that every node is Drifted.",
     ),
     click.option(
         "--graceful-drain",

@@ -7,7 +7,8 @@ from typing import Final
 
 import click
 
-from noderotation.flags.shared import combined
+from forecast.selection import Question
+from noderotation.flags.shared import combined, grouped
 
 
 def _only_once(_: click.Context, _flag: click.Parameter, values: Sequence[str]) -> str | None:
@@ -33,6 +34,14 @@ question_flags: Final = combined(
         )
     ),
     click.option(
+        "-n",
+        "--namespace",
+        metavar="NAME",
+        multiple=True,
+        callback=_only_once,
+        help="List what the workloads of this namespace must change to survive a drain.",
+    ),
+    click.option(
         "--next-window",
         is_flag=True,
         help="Show only what happens until the end of each NodePool's open or next maintenance window.",
@@ -43,4 +52,5 @@ question_flags: Final = combined(
         is_flag=True,
         help="Show every node, window and finding, instead of one screen.",
     ),
+    grouped("question", Question),
 )

@@ -33,7 +33,6 @@ deadline_flag: Final = click.option(
 class PreviewFlags(NamedTuple):
     """The flags of ``plan`` that describe a rotation request."""
 
-    pool: str | None
     images: tuple[str, ...]
     by: str | None
 

@@ -24,15 +24,17 @@ from noderotation.flags.request import PreviewFlags, parse_deadline
 from noderotation.output.rollout import Answer
 
 
-def preview(asked: PreviewFlags, snapshot: Snapshot, now: datetime, assumed: Assumptions) -> Answer:
+def preview(
+    asked: PreviewFlags, pool: str | None, snapshot: Snapshot, now: datetime, assumed: Assumptions
+) -> Answer:
     """Return what ``rotate --dry-run`` would answer.
 
     A deadline without images applies to the requests that the cluster already has.
     """
-    selectors, by = Selectors(asked.pool, images=asked.images), asked.by
+    selectors, by = Selectors(pool, images=asked.images), asked.by
     fleet, zone = snapshot.fleet, load_zone(assumed.working_zone or "UTC")
     deadline = parse_deadline(by, now, zone)
-    pools = [pool for pool in fleet.pools() if selectors.pool in {None, pool.name}]
+    pools = [each for each in fleet.pools() if pool in {None, each.name}]
     if selectors.pool is not None and not pools:
         raise click.BadParameter(
             f"There is no NodePool named {selectors.pool[:253]!r}. The NodePools are:"

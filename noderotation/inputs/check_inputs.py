@@ -10,29 +10,31 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from forecast.inputs import Inputs, Note
 from forecast.nodepool_budgets import parse_disruption
 from hooks import names
+from hooks.cluster.errors import NotServed
 from hooks.cluster.parsing import parse_named
-from hooks.protocol.errors import ShapeError
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
 from noderotation.console import InputError
 from noderotation.inputs.documents import (
+    CLUSTER,
     Document,
     Json,
     mapping_at,
+    parse_document,
     text_at,
 )
+from noderotation.inputs.overlays import Overlays, is_dump, split_off_manifests
 from noderotation.inputs.policy_manifest import ignored_settings
 from noderotation.inputs.source import Source
-
-Value = TypeVar("Value")
 
 _POOL: Final = "NodePool"
 _CLAIM: Final = "NodeClaim"
@@ -68,6 +70,12 @@ def is_suspended(policies: Iterable[Json]) -> bool:
 def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
     notes: list[str] = []
     objects = list(source.documents(note or notes.append, allow_empty=True))
+    if source.context is not None and not is_dump(objects):
+        stored, manifests = _cluster_objects(source), objects
+    else:
+        stored, manifests = split_off_manifests(objects)
+    overlays = Overlays(manifests, checks_policies=False)
+    objects = overlays.apply_to_all(stored)
     by_kind, ignored = _group_by_kind(objects)
     if not by_kind[0]:
         details = "".join(f" {note}" for note in (*ignored, *notes))
@@ -78,8 +86,25 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
         text_at(mapping_at(node, "metadata"), "labels", names.NODEPOOL_LABEL)
         for node in nodes.values()
     )
-    inputs = _parse_inputs(by_kind, [*ignored, *map(Note, notes)])
-    return replace(inputs, node_pool_labels=tuple(labels))
+    inputs = _parse_inputs(by_kind, [*overlays.notes(), *ignored, *map(Note, notes)])
+    return replace(inputs.with_drift(overlays.drifted_claims), node_pool_labels=tuple(labels))
+
+
+def _cluster_objects(source: Source) -> list[Document]:
+    with source.connect() as cluster:
+        by_kind = {
+            _POOL: cluster.list_nodepools(),
+            _CLAIM: cluster.list_nodeclaims(),
+            names.POLICY_KIND: [],
+        }
+        # A policy can be tried before noderotation is installed.
+        with suppress(NotServed):
+            by_kind[names.POLICY_KIND] = cluster.list_policies()
+    return [
+        Document(CLUSTER, {**value, "kind": kind, "apiVersion": "/".join(_VERSIONS[kind])})
+        for kind, values in by_kind.items()
+        for value in values
+    ]
 
 
 def inputs_of(objects: Iterable[Document]) -> Inputs:
@@ -162,13 +187,13 @@ def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
     if existing is None:
         return False
     stored, also_stored = (bool(each.value["metadata"].get("uid")) for each in (existing, document))
-    if stored and not also_stored and kind == names.POLICY_KIND:
-        # The manifest is an edit of the stored policy, so it replaces that policy without a note.
-        return False
     # A handwritten RotationPolicy that appears twice is probably a copy that was meant to be edited.
     if (stored and also_stored) or (kind != names.POLICY_KIND and existing.value == document.value):
         return True
-    raise InputError(f"{document.source}: {kind} {name} is already defined in {existing.source}.")
+    advice = " To try a manifest out, put it after the dump." if also_stored else ""
+    raise InputError(
+        f"{document.source}: {kind} {name} is already defined in {existing.source}.{advice}"
+    )
 
 
 def _ignored_kind_note(description: str, kind: str, count: int) -> Note:
@@ -186,12 +211,11 @@ def _ignored_kind_note(description: str, kind: str, count: int) -> Note:
         "",
     )
     objects = "1 object" if count == 1 else f"{count} objects"
-    ending = (
-        f". Did you mean kind: {suggestion}?"
-        if suggestion
-        else ", because this command does not need such objects."
-    )
-    return Note(f"Ignored {objects} {description}{ending}", topic="ignored objects")
+    text = f"Ignored {objects} {description}"
+    if suggestion:
+        return Note(f"{text}. Did you mean kind: {suggestion}?")
+    text += ", because this command does not need such objects."
+    return Note(text, topic="ignored objects")
 
 
 def _null_label_notes(policy: Json) -> Iterator[str]:
@@ -282,16 +306,3 @@ def _with_default_uid(document: Document) -> Document:
     """
     meta = {"uid": _metadata_name(document.value), **document.value["metadata"]}
     return Document(document.source, {**document.value, "metadata": meta})
-
-
-def parse_document(read: Callable[[object], Value], document: Document) -> Value:
-    """Parse a document with the function ``read``, and return the result.
-
-    If the object is malformed, raise :class:`InputError` with the names of the file and the
-    object.
-    """
-    try:
-        return read(document.value)
-    except ShapeError as error:
-        kind_and_name = f"{document.value['kind']} {_metadata_name(document.value)}"
-        raise InputError(f"{document.source}: {kind_and_name}: {error}") from None

@@ -28,6 +28,7 @@ from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
 from noderotation.inputs.drain_objects import WEBHOOKS
 from noderotation.inputs.listing import KINDS, REQUIRED_KINDS, Listing, Query, pods_on_query
+from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.snapshot import AUTOSCALER
 from noderotation.inputs.source import Source
 
@@ -224,7 +225,11 @@ class RecordingFleet(Fleet):
 
 
 @contextmanager
-def open_listing(source: Source, notes: list[str]) -> Iterator[Listing]:
+def open_listing(
+    source: Source, notes: list[str], overlays: Overlays | None = None
+) -> Iterator[Listing]:
     """Connect to the cluster for the ``with`` block. Raise ClickException if reading fails."""
     with source.connect() as cluster:
-        yield Listing(cluster.connection, notes, REQUIRED_KINDS, before_install=True)
+        yield Listing(
+            cluster.connection, notes, REQUIRED_KINDS, before_install=True, overlays=overlays
+        )

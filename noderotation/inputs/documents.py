@@ -12,15 +12,19 @@ from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, TypeVar
 
+from hooks.protocol.errors import ShapeError
 from noderotation.console import InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values
 
 Json: TypeAlias = dict[str, Any]
+Value = TypeVar("Value")
 
 STDIN: Final = "-"
+CLUSTER: Final = "the cluster"
+"""The source of an object that was read from the API server."""
 _SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
 _COMPRESSED_SUFFIXES: Final = frozenset({".gz", ".bz2", ".xz", ".zst", ".lz4"})
 MAX_JSON_BYTES: Final = 512 * MIB
@@ -37,6 +41,8 @@ class Document:
     source: str
     value: Json
     listed: bool = False
+    is_complete: bool = False
+    """Whether the object replaces a stored one as a whole, as it does when Helm renders it."""
 
 
 def mapping_at(value: Json, key: str) -> Json:
@@ -49,6 +55,19 @@ def text_at(value: Json, section: str, key: str) -> str:
     """Return a string such as ``metadata.name``, or "" if the object has no such string."""
     text = mapping_at(value, section).get(key)
     return text if isinstance(text, str) else ""
+
+
+def parse_document(read: Callable[[object], Value], document: Document) -> Value:
+    """Parse a document with the function ``read``, and return the result.
+
+    If the object is malformed, raise :class:`InputError` with the names of the file and the
+    object.
+    """
+    try:
+        return read(document.value)
+    except ShapeError as error:
+        kind_and_name = f"{document.value['kind']} {text_at(document.value, 'metadata', 'name')}"
+        raise InputError(f"{document.source}: {kind_and_name}: {error}") from None
 
 
 def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:

@@ -15,8 +15,7 @@ from hooks.protocol.errors import ShapeError
 from hooks.protocol.storage import is_single_node_claim
 from hooks.settings import OPTIONS
 from noderotation.console import InputError
-from noderotation.inputs.check_inputs import parse_document
-from noderotation.inputs.documents import Document, mapping_at
+from noderotation.inputs.documents import Document, mapping_at, parse_document
 
 WEBHOOKS: Final = "ValidatingWebhookConfiguration"
 _KEYS: Final = {

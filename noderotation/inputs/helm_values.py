@@ -96,4 +96,4 @@ def _policies(source: str, values: Json) -> Iterator[Document]:
             "metadata": {"name": str(name)},
             "spec": spec,
         }
-        yield Document(source, manifest | status)
+        yield Document(source, manifest | status, is_complete=True)

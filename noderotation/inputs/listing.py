@@ -21,8 +21,9 @@ from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import NotServed, Refused
-from noderotation.inputs.documents import Document, Json
+from noderotation.inputs.documents import CLUSTER, Document, Json
 from noderotation.inputs.drain_objects import WEBHOOKS
+from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.snapshot import AUTOSCALER, SnapshotBuilder
 
 KINDS: Final = {
@@ -90,7 +91,7 @@ class Listing:
 
     A kind that is not ``required`` is skipped if the cluster does not serve it. It is also skipped if the
     user may not list it, and a message is then appended to ``notes``. With ``before_install``, the
-    cluster may lack the RotationPolicy CRD.
+    cluster may lack the RotationPolicy CRD. Each object passes through ``overlays`` before it is parsed.
     """
 
     def __init__(
@@ -100,7 +101,9 @@ class Listing:
         required: Container[str],
         *,
         before_install: bool = False,
+        overlays: Overlays | None = None,
     ) -> None:
+        self._overlays = overlays or Overlays()
         self.objects, self._before_install = SnapshotBuilder(), before_install
         self._connection, self._notes, self._required = connection, notes, required
         self._answered: set[Query] = set()
@@ -205,9 +208,8 @@ class Listing:
             found = Query(kind, meta.get("namespace") or "", str(meta.get("name")))
             if found not in self._answered:
                 self._answered.add(found)
-                self.objects.add(
-                    Document("the cluster", {**item, "kind": kind, "apiVersion": version})
-                )
+                stored = Document(CLUSTER, {**item, "kind": kind, "apiVersion": version})
+                self.objects.add(self._overlays.apply(stored))
         return count
 
     def _serves(self, kind: str) -> bool:

@@ -26,8 +26,8 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
 from hooks.rotation.steps.registration import registers_again_since
 from noderotation.console import InputError
-from noderotation.inputs.check_inputs import inputs_of, parse_document
-from noderotation.inputs.documents import Document, Json, mapping_at
+from noderotation.inputs.check_inputs import inputs_of
+from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
 from noderotation.inputs.drain_objects import DrainObjects
 
 
@@ -126,8 +126,7 @@ class SnapshotBuilder:
                 document if parse is None else parse_document(parse, document)
             )
         elif kind == names.POLICY_KIND and type_key[0].startswith(names.POLICY_GROUP):
-            # If two RotationPolicies have the same name, the later one wins. The user can therefore try out
-            # a change by passing an edited policy after a dump of the cluster.
+            # If two manifests or two dumps have the same RotationPolicy, the later one wins.
             if name in self._policies:
                 self._notes.append(
                     f"RotationPolicy {name} appears more than once. The forecast uses the last definition,"

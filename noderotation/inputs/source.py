@@ -16,6 +16,7 @@ from hooks.cluster.admin import AdminClient
 from noderotation.console import CannotTell, InputError, print_caveat
 from noderotation.inputs.access import Access
 from noderotation.inputs.documents import (
+    CLUSTER,
     STDIN,
     Document,
     files_of,
@@ -45,6 +46,7 @@ class Source(Access):
     as_if_active: bool = False
     graceful_drain: bool = False
     protect_last_replica: bool = False
+    new_image: bool = False
 
     def start(self) -> datetime:
         """Return the time given with ``--at``, or else the current time, in whole seconds."""
@@ -79,12 +81,14 @@ class Source(Access):
     @contextmanager
     def connect(self) -> Iterator[AdminClient]:
         """Yield a client for the cluster. Unlike in a file, an invalid object means exit status 1 here."""
-        if self.recursive:
+        if self.recursive and not self.files:
             raise click.UsageError("-R reads subfolders, so it needs a folder as an argument.")
         with super().connect() as cluster:
             try:
                 yield cluster
             except InputError as error:
+                if self.files and not error.message.startswith(CLUSTER):
+                    raise
                 raise click.ClickException(error.message) from error
 
     def poll(self) -> Iterator[int]:

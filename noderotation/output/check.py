@@ -40,7 +40,6 @@ _NODES_AT_RISK: Final = frozenset(
 _NO_ROTATION: Final = frozenset(
     {
         ObjectCode.STATIC_NODEPOOL,
-        ObjectCode.BUILT_IN_NODEPOOL,
         ObjectCode.NODES_OPT_OUT,
         ObjectCode.MIN_VALUES_CONFLICT,
     }
@@ -56,6 +55,7 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
             {
                 "nodePool": entry.pool,
                 "policy": entry.policy,
+                "strategy": entry.strategy,
                 "periodSeconds": entry.schedule.period,
                 "tRotSeconds": entry.schedule.max_rotation_time,
                 "ageThresholdSeconds": entry.schedule.age_threshold,
@@ -88,7 +88,8 @@ def as_text(report: Report, advice: Sequence[Advice], *, has_nodes: bool) -> str
     alike = defaultdict(list)
     for entry in report.figures:
         codes = {row.finding.code for row in report.rows if row.pool == entry.pool}
-        alike[entry.policy, _describe_schedule(entry, codes)].append(entry.pool)
+        policy = f'RotationPolicy "{entry.policy}", with the strategy {entry.strategy}'
+        alike[policy, _describe_schedule(entry, codes)].append(entry.pool)
     blocks = [_nodepool_lines(pools, *key, report.rows) for key, pools in alike.items()]
     governed_pools = {entry.pool for entry in report.figures}
     blocks += _by_subject(
@@ -116,7 +117,7 @@ def _nodepool_lines(
     findings = [line for block in _by_subject(own_rows) for line in block]
     subject = f"NodePools {names} use" if pools[1:] else f"NodePool {names} uses"
     return [
-        f'{subject} RotationPolicy "{policy}".',
+        f"{subject} {policy}.",
         *(f"  {sentence}" for sentence in sentences),
         *(findings if pools[1:] else findings[1:]),
     ]
@@ -142,7 +143,7 @@ def _describe_obstacle(entry: PoolSchedule, codes: set[str]) -> str | None:
     if entry.lacks_room:
         return (
             "The NodePool's spec.limits leave no room for one more node of its average size, so "
-            "rotations may not start in any window. Raise the limits, or run `noderotation suggest`."
+            "rotations may not start in any window. Run `noderotation suggest` for advice."
         )
     return None
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from forecast.model import causes, pod_risks
@@ -15,6 +16,8 @@ from forecast.wording import counted, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import Workload
+from hooks.rotation.policy.template_advice import with_template_warning
 from noderotation.output.answers.parts import late_troubles, when, with_names
 from noderotation.output.pod_risks import describe_risk
 
@@ -25,6 +28,15 @@ _OUTAGE_CAUSES: Final = frozenset(
         pod_risks.GRACEFUL_DRAIN_TOO_SHORT,
         pod_risks.GRACE_PERIOD_TOO_LONG,
         pod_risks.SINGLE_STATEFUL_POD,
+    }
+)
+_BLOCKING_CODES: Final = frozenset(
+    {
+        DRAIN_FORCED,
+        Reason.DRAIN_CANNOT_END,
+        Reason.DISRUPTION_NOT_ALLOWED,
+        Reason.POD_PROTECTED,
+        pod_risks.PDB_EXHAUSTED,
     }
 )
 _MAX_NAMED: Final = 3
@@ -51,6 +63,25 @@ def harms_of(report: Report) -> Iterator[Harm]:
                 yield harm
 
 
+def harms_of_workload(report: Report, workload: Workload) -> list[Harm]:
+    """Return what drains do to one workload, and what keeps its nodes from being rotated."""
+    pods = {each.pod.key for each in report.comparison.replicas[workload]}
+    harms = [*pod_harms(report, workload), *_single_replicas(report, workload)]
+    # A Pod that blocks a drain also makes noderotation skip its node, and one change fixes both.
+    is_blocking = any(harm.code in {Reason.DRAIN_CANNOT_END, DRAIN_FORCED} for harm in harms)
+    # The outages above are the single replicas that really go down.
+    covered = {SINGLE_REPLICA, *(_BLOCKING_CODES if is_blocking else ())}
+    harms += (harm for harm in _pod_warnings(report, pods) if harm.code not in covered)
+    first_by_code = {harm.code: harm for harm in reversed(harms)}
+    return sorted(first_by_code.values(), key=seriousness)
+
+
+def seriousness(harm: Harm) -> int:
+    """Return a sort key that puts the most serious harms to Pods first."""
+    codes = list(pod_risks.EXPLANATIONS)
+    return codes.index(harm.code) if harm.code in codes else codes.index(pod_risks.PDB_EXHAUSTED)
+
+
 def _fatal(report: Report) -> Iterator[Harm]:
     rows = [row for row in report.findings if row.finding.severity == "fatal"]
     for row in rows:
@@ -74,10 +105,11 @@ def _stuck_now(report: Report) -> Iterator[Harm]:
         yield _harm(Reason.DRAIN_STUCK, message, stuck[0].advice)
 
 
-def pod_harms(report: Report) -> Iterator[Harm]:
-    """Yield the serious harms that the predicted moves of Pods show, the worst first."""
+def pod_harms(report: Report, only: Workload | None = None) -> Iterator[Harm]:
+    """Yield the serious harms that the moves of all Pods or of one workload show, the worst first."""
     side = report.comparison.expected
-    lasting = [move for key, own in side.moves.items() if not key.finite for move in own]
+    moves = side.moves if only is None else {only: side.moves[only]}
+    lasting = [move for key, own in moves.items() if not key.finite for move in own]
     if stuck := [move for move in lasting if move.how == "stuck"]:
         first = _first(stuck)
         claim, count = first.drain.life.claim, len({move.drain.life for move in stuck})
@@ -88,19 +120,22 @@ def pod_harms(report: Report) -> Iterator[Harm]:
             f" {first.replica.blocker} blocks Pod {first.replica.pod.key}.{_more(count, 'node')}",
             _unblock_advice(first),
         )
-    if outages := [outage for outage in side.outages if outage.replicas > 1]:
-        yield _outage_harm(report, outages)
+    outages = [each for each in side.outages if each.replicas > 1 and each.workload in moves]
+    yield from _outage_harms(report, outages)
     if forced := [move for move in lasting if move.how == "forced"]:
         first = _first(forced)
         why = "when its node's terminationGracePeriod runs out"
-        advice = "Raise terminationGracePeriod in the NodePool's template."
+        pool = report.fleet.node_pools[first.drain.life.claim.pool]
+        advice = with_template_warning(
+            "Raise terminationGracePeriod in the NodePool's template.", pool
+        )
         if first.replica.lasting_blocker or first.replica.exhausted_budget:
             why, advice = (
                 f"because {first.replica.blocker} blocks its eviction",
                 _unblock_advice(first),
             )
         yield _harm(DRAIN_FORCED, _describe_stops(report, forced, "force-deleted", why), advice)
-    jobs = (move for key, own in side.moves.items() if key.finite for move in own)
+    jobs = (move for key, own in moves.items() if key.finite for move in own)
     if killed := [move for move in jobs if kills_job(move, report.comparison.job_ends)]:
         message = _describe_stops(report, killed, "killed", "before its Job is expected to finish")
         yield _harm(
@@ -139,19 +174,30 @@ def _late_nodes(report: Report) -> Iterator[Harm]:
         )
 
 
-def _single_replicas(report: Report) -> Iterator[Harm]:
-    if outages := [o for o in report.comparison.expected.outages if o.replicas == 1 and o.end]:
-        yield _outage_harm(report, outages)
+def _single_replicas(report: Report, only: Workload | None = None) -> Iterator[Harm]:
+    outages = [o for o in report.comparison.expected.outages if o.replicas == 1 and o.end]
+    return _outage_harms(report, [o for o in outages if only in {None, o.workload}])
+
+
+def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterator[Harm]:
+    """Yield the warnings about all Pods, or about those with the given ``namespace/name``."""
+    for risk in report.risks:
+        if pods is None or risk.pod.key in pods:
+            meaning, advice = pod_risks.EXPLANATIONS[risk.code]
+            case = describe_risk(risk, report.zone_of(risk.claim.pool))
+            advice = with_template_warning(advice, report.fleet.node_pools[risk.claim.pool])
+            yield _harm(risk.code, f"{case} {meaning.sentence}" if pods is None else case, advice)
+    for pool in report.plan.pools:
+        for each in pool.obstacles:
+            if pods is None or any(key in pods for key in each.pods):
+                message = f"On NodeClaim {each.life.claim.name}, {each.meaning.clause}."
+                if pods is not None and each.detail:
+                    message += f" {causes.with_period(each.detail)}"
+                yield _harm(each.code, message, with_template_warning(each.advice, pool.pool))
 
 
 def _warnings(report: Report) -> Iterator[Harm]:
-    for risk in report.risks:
-        meaning, advice = pod_risks.EXPLANATIONS[risk.code]
-        case = describe_risk(risk, report.zone_of(risk.claim.pool))
-        yield _harm(risk.code, f"{case} {meaning.sentence}", advice)
-    for each in (obstacle for pool in report.plan.pools for obstacle in pool.obstacles):
-        message = f"On NodeClaim {each.life.claim.name}, {each.meaning.clause}."
-        yield _harm(each.code, message, each.advice)
+    yield from _pod_warnings(report)
     for row in report.findings:
         first, _, rest = row.finding.message.partition(". ")
         place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
@@ -172,16 +218,36 @@ def _describe_stops(report: Report, moves: Sequence[PodMove], verb: str, why: st
     return f"Pod {first.replica.pod.key} is {verb} on {time}, {why}.{_more(count, 'Pod')}"
 
 
-def _outage_harm(report: Report, outages: Sequence[Outage]) -> Harm:
-    first, count = outages[0], len({outage.workload for outage in outages})
-    pods = {each.pod.key: each.pod for each in report.comparison.replicas[first.workload]}
-    is_single = first.replicas == 1
-    codes = (r.code for r in report.risks if r.code in _OUTAGE_CAUSES and r.pod.key in pods)
-    code = next(codes, SINGLE_REPLICA if is_single else pod_risks.ALL_REPLICAS_DOWN)
+def _outage_harms(report: Report, outages: Sequence[Outage]) -> Iterator[Harm]:
+    """Yield one entry for each cause of the outages. The cause of the most workloads comes first."""
+    if not outages:
+        return
+    codes = {r.pod.key: r.code for r in reversed(report.risks) if r.code in _OUTAGE_CAUSES}
+    by_cause = defaultdict(list)
+    for first in {each.workload: each for each in reversed(outages)}.values():
+        by_cause[_outage_cause(report, first, codes)].append(first)
+    for (code, advice), firsts in sorted(by_cause.items(), key=lambda item: -len(item[1])):
+        first = min(firsts, key=lambda outage: (outage.start, outage.workload.identity))
+        message = _describe_outage(report, first) + _more(len(firsts), "workload")
+        pool = report.fleet.node_pools[first.pool]
+        yield _harm(code, message, with_template_warning(advice, pool))
+
+
+def _outage_cause(report: Report, outage: Outage, codes: Mapping[str, str]) -> tuple[str, str]:
+    """Return the code and the advice for an outage. ``codes`` has the most serious risk of each Pod."""
+    pods = [each.pod for each in report.comparison.replicas[outage.workload]]
+    is_single = outage.replicas == 1
+    known = (codes[pod.key] for pod in pods if pod.key in codes)
+    code = next(known, SINGLE_REPLICA if is_single else pod_risks.ALL_REPLICAS_DOWN)
     advice = pod_risks.EXPLANATIONS[code][1]
     if code in {SINGLE_REPLICA, pod_risks.REPLICAS_ON_ONE_NODE}:
-        best = report.fleet.possible_protection(next(iter(pods.values())), is_single=is_single)
+        best = report.fleet.possible_protection(pods[0], is_single=is_single)
         advice = f"{advice.removesuffix('.')}{drain_hint(report.fleet, best, is_single=is_single)}."
+    return code, advice
+
+
+def _describe_outage(report: Report, first: Outage) -> str:
+    is_single = first.replicas == 1
     state = (
         "only one replica, and is down"
         if is_single
@@ -189,11 +255,7 @@ def _outage_harm(report: Report, outages: Sequence[Outage]) -> Harm:
     )
     length = f" for about {roughly(first.end - first.start)}" if first.end else ""
     time = when(report, first.start, first.pool)
-    return _harm(
-        code,
-        f"{first.workload.title} has {state}{length} on {time}.{_more(count, 'workload')}",
-        advice,
-    )
+    return f"{first.workload.title} has {state}{length} on {time}."
 
 
 def _more(count: int, noun: str) -> str:

@@ -30,6 +30,8 @@ from hooks.rotation.policy.schedule import (
     expected_pre_pull_time,
     max_pre_pull_time,
 )
+from hooks.rotation.policy.template_advice import with_template_warning
+from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
@@ -92,7 +94,10 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.Meaning(causes.meaning(code)))
-            group = Trouble(code, *key, causes.advice_for(life.cause, life.claim.pool))
+            advice = causes.advice_for(life.cause, life.claim.pool)
+            if code == Reason.NO_HEADROOM and is_retired(pool.pool):
+                advice = RETIRED_ADVICE
+            group = Trouble(code, *key, with_template_warning(advice, pool.pool))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():
         group.tried = [
@@ -105,7 +110,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
     # Other warnings come last.
     for obstacle in pool.obstacles:
         if obstacle.life.cause is None or obstacle.life.cause.code != obstacle.code:
-            group = Trouble(obstacle.code, "", obstacle.meaning, obstacle.advice)
+            advice = with_template_warning(obstacle.advice, pool.pool)
+            group = Trouble(obstacle.code, "", obstacle.meaning, advice)
             groups.setdefault(("", obstacle.meaning), group).nodes.append(
                 (obstacle.life, obstacle.detail)
             )

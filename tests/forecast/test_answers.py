@@ -9,7 +9,7 @@ import pytest
 
 from forecast.model.simulated_node import Assumptions
 from forecast.report import Report, build_report
-from forecast.selection import Selection, narrow, select
+from forecast.selection import Question, Selection, narrow, select
 from noderotation.console import to_json
 from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
@@ -236,10 +236,10 @@ def test_every_answer_about_a_large_cluster_fits_on_one_screen(large: Report) ->
     workloads = ("shop/checkout", "ml/inference", "payments/ledger", "kube-system/aws-node")
     questions = [
         Selection(),
-        select(large, None, None, None, next_window=True),
+        select(large, Question(next_window=True)),
         *(Selection(pool=name) for name in large.fleet.node_pools),
         *(Selection(claim=claim) for claim in list(large.fleet.claims.values())[::15]),
-        *(select(large, None, None, name, next_window=False) for name in workloads),
+        *(select(large, Question(workload=name)) for name in workloads),
     ]
     for selection in questions:
         lines = answer(large, selection, "text").splitlines()
@@ -256,5 +256,5 @@ def test_the_parts_add_up_to_the_full_plan(large: Report) -> None:
         for member in ("rotations", "missed", "windows", "findings", "outages"):
             assert part[member] == [each for each in full[member] if each["nodePool"] == name]
         assert part["comparison"]["pools"][0] in full["comparison"]["pools"]
-    tonight = json.loads(answer(large, select(large, None, None, None, next_window=True), "json"))
+    tonight = json.loads(answer(large, select(large, Question(next_window=True)), "json"))
     assert tonight["rotations"] == [each for each in full["rotations"] if each["start"] < at("4h")]

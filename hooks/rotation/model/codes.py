@@ -16,7 +16,7 @@ Severity: TypeAlias = Literal["fatal", "warning"]
 class ObjectCode(StrEnum):
     """The codes for configuration problems unrelated to timing, such as a RotationPolicy's unknown field."""
 
-    # These problems are not reported as Events.
+    # Most of these problems are not reported as Events.
     POLICY_INVALID = "PolicyInvalid"
     POLICY_CONFLICT = "PolicyConflict"
     POLICY_UNUSED = "PolicyUnused"
@@ -32,6 +32,8 @@ class ObjectCode(StrEnum):
     MIN_VALUES_CONFLICT = "MinValuesConflict"
     RECREATE_UNNEEDED = "RecreateUnneeded"
     SETTING_IGNORED = "SettingIgnored"
+    CAPACITY_TYPE_KEPT = "CapacityTypeKept"
+    NODEPOOL_KEPT = "NodePoolKept"
 
 
 class Code(StrEnum):

@@ -66,10 +66,11 @@ class Pool:
     """Karpenter's hash of the NodePool's template."""
     static: bool = False
     replicas: int = 0
+    weight: int = 0
     auto_mode: bool = False
     """Whether the NodePool provisions EKS Auto Mode nodes."""
     built_in: bool = False
-    """Whether this is a built-in NodePool of EKS Auto Mode, which users cannot modify."""
+    """Whether this is a built-in NodePool of EKS Auto Mode, whose modification AWS does not support."""
     nodes_opt_out: bool = False
     """Whether the NodePool's template sets ``karpenter.sh/do-not-disrupt`` on every node."""
     expire_after: ParsedDuration = None

@@ -301,13 +301,14 @@ class Controller:
 
 @dataclass(frozen=True, slots=True)
 class Autoscaler:
-    """A HorizontalPodAutoscaler, reduced to its target and its upper limit."""
+    """A HorizontalPodAutoscaler, reduced to its target and its limits."""
 
     name: str
     namespace: str
     target_kind: str
     target_name: str
     max_replicas: int
+    min_replicas: int = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -332,6 +333,8 @@ class Budget:
     """The total number of Pods that the PDB counts (``status.expectedPods``)."""
     min_pods: int = 0
     """The value of ``spec.minAvailable`` if that is a number, and otherwise 0."""
+    min_percentage: int = 0
+    """The value of ``spec.minAvailable`` if that is a percentage, and otherwise 0."""
     stale: bool = False
     """Whether the status was computed for an earlier version of the PDB's spec."""
     labels: Mapping[str, str] = field(default_factory=dict)

@@ -137,6 +137,13 @@ class Policy:
         return self.age_threshold is None and not self.by_calendar
 
     @property
+    def strategy(self) -> str:
+        """The value of ``spec.strategy``."""
+        if self.recreate:
+            return "Recreate"
+        return "MoveFirst" if self.move_first else "Surge"
+
+    @property
     def closes_ahead(self) -> bool:
         """Whether nodes are closed to new Pods before their turn has come."""
         return self.jobs is not None and bool(self.jobs.close_before)

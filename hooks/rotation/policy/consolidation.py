@@ -11,11 +11,12 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.schedule import max_rotation_time
+from hooks.rotation.policy.schedule import expected_drain_time, max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Windows, occurrences
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -48,12 +49,14 @@ class _Span(NamedTuple):
 
 
 def time_after_window(policy: Policy, grace: ParsedDuration) -> timedelta:
-    """Return for how long after a window has closed its last rotation can still run or be verified.
+    """Return for how long after a window has closed its last rotation usually runs or is verified.
 
-    ``grace`` is the NodePool's ``terminationGracePeriod``.
+    ``grace`` is the NodePool's ``terminationGracePeriod``. Only a blocked drain lasts that long, and it
+    evicts next to nothing in that time, so the usual drain time counts instead.
     """
     safety = policy.safety
-    return max_rotation_time(policy, grace) + safety.recovery_timeout + safety.canary_soak
+    drain = expected_drain_time(policy, grace)
+    return max_rotation_time(policy, drain) + safety.recovery_timeout + safety.canary_soak
 
 
 def missing_pauses(
@@ -75,6 +78,16 @@ def missing_pauses(
     while len(pauses := _combine(spans)) > max(limit, 1):
         spans = _close_shortest_gap(spans)
     return pauses
+
+
+def pauses_between(windows: Windows, early: timedelta, now: datetime) -> tuple[Pause, ...]:
+    """Return pauses that last from ``early`` before the end of each window to the next, in every season."""
+    gaps = []
+    for one, later in pairwise(occurrences(windows, now, now + HORIZON)):
+        start = (one.end - early - _A_MONDAY) // _MINUTE
+        gaps.append(_Span(start, (later.start - _A_MONDAY) // _MINUTE - start))
+    closed = _minutes_of(gaps)
+    return (ALWAYS,) if len(closed) == WEEK_MINUTES else _combine(_runs(closed))
 
 
 def paused_time(pauses: Iterable[Pause]) -> timedelta:

@@ -29,9 +29,6 @@ from hooks.rotation.policy.timetable import Timetable, last_start
 from hooks.rotation.policy.windows import HORIZON, Occurrence
 
 _HOUR: Final = timedelta(hours=1)
-DRIFT_CAVEAT: Final = (
-    "A new expireAfter drifts the existing nodes, so Karpenter may replace them at once."
-)
 
 
 def exclusion_findings(
@@ -135,4 +132,4 @@ def _longer_life(
         return f"{text}, which EKS Auto Mode does not allow."
     text += ", and rotateAhead" if windows > 1 and not timetable.policy.rotate_ahead else ""
     text += f". Set that before {format_timestamp(before[0])}" if now < before[0] else ""
-    return f"{text}. {DRIFT_CAVEAT}"
+    return f"{text}."

@@ -21,6 +21,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
+from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
 
 AUTO_MODE_MAX_LIFETIME: Final = timedelta(days=21)
 """The maximum lifetime of a node in EKS Auto Mode, including the time to drain the node."""
@@ -181,7 +182,12 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
             "or terminationGracePeriod.",
         )
     exhausted = sorted(_exhausted_limits(pool))
-    if exhausted and not policy.recreate:
+    if is_retired(pool):
+        yield warning(
+            Code.NO_HEADROOM,
+            f"The NodePool has a limit of 0, so it can get no replacement node. {RETIRED_ADVICE}",
+        )
+    elif exhausted and not policy.recreate:
         yield warning(
             Code.NO_HEADROOM,
             f"The NodePool has reached its limit for {', '.join(exhausted)}, so Karpenter cannot "

@@ -7,6 +7,7 @@ fatal finding prevents new rotations from starting. No finding stops a rotation 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
@@ -25,6 +26,7 @@ from hooks.rotation.policy.feasibility import (
     warnings_of_pool,
 )
 from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.template_advice import with_template_warning
 from hooks.rotation.policy.throughput import throughput_findings
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import window_figures
@@ -54,6 +56,7 @@ def findings(
             timetable, claims, backlog or partial(backlog_of, timetable, claims, now)
         )
         result += exclusion_findings(timetable, claims, now)
+    result = [replace(each, message=with_template_warning(each.message, pool)) for each in result]
     return tuple(sorted(result, key=finding_sort_key))
 
 

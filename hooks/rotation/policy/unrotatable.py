@@ -8,6 +8,7 @@ rotation starts.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
@@ -15,6 +16,11 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.requirements import is_determined_by
+
+RETIRED_ADVICE: Final = (
+    "noderotation cannot move nodes to another NodePool. If you are retiring this one, "
+    "`noderotation suggest` prints how Karpenter can do that in the maintenance windows."
+)
 
 
 def could_surge(pool: Pool) -> bool:
@@ -31,6 +37,25 @@ def is_at_limit(pool: Pool) -> bool:
     return bool(exceeded_limits(pool, {name: used / count for name, used in pool.used.items()}))
 
 
+def is_retired(pool: Pool) -> bool:
+    """Return whether a limit of zero forbids every new node, which is how users phase a NodePool out."""
+    return any(pool.limits.get(resource) == 0 for resource in ("cpu", "memory", "nodes"))
+
+
+def drifted_nodes_stay(pool: Pool) -> Finding:
+    """Return the warning for a NodePool whose drift is blocked, under a policy without ``rotateDrifted``."""
+    when = (
+        "never reaches them" if pool.expire_after is None else "waits until they near their expiry"
+    )
+    return warning(
+        ObjectCode.DRIFTED_NODES_STAY,
+        "Nothing replaces this NodePool's nodes when they drift, so a new machine image with security "
+        f"patches {when}. A NodePool disruption budget stops Karpenter, and the policy lacks "
+        "rotateDrifted. Set rotateDrifted: true in the RotationPolicy.",
+        "spec.rotateDrifted",
+    )
+
+
 def allows_only_reserved_capacity(pool: Pool) -> bool:
     """Return whether the NodePool's template allows no capacity type other than ``reserved``."""
     return any(
@@ -44,9 +69,9 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
     if pool.built_in:
         yield warning(
             ObjectCode.BUILT_IN_NODEPOOL,
-            "This NodePool is built into EKS Auto Mode and cannot be modified, so noderotation "
-            "cannot rotate its nodes. Create your own NodePool for these Pods, with the same "
-            "nodeClassRef.",
+            "This NodePool is built into EKS Auto Mode, and AWS does not support changes to it. "
+            "noderotation tries to rotate its nodes anyway, and `noderotation doctor` tests whether "
+            "that is allowed. To be safe, create your own NodePool with the same nodeClassRef.",
         )
     if pool.nodes_opt_out:
         yield warning(
@@ -72,7 +97,9 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
             "scarce, select it with a policy that has the default strategy, Surge.",
             "spec.strategy",
         )
-    if policy.rotate_drifted and not pool.drift_is_held:
+    if pool.drift_is_held and not policy.rotate_drifted:
+        yield drifted_nodes_stay(pool)
+    if policy.rotate_drifted and not (pool.drift_is_held or pool.built_in):
         yield warning(
             ObjectCode.DRIFT_OUTSIDE_WINDOWS,
             "The NodePool's disruption budgets let Karpenter replace drifted nodes outside the "

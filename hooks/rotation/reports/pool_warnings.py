@@ -17,9 +17,10 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reason_traits import On
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
-from hooks.rotation.policy.due import order_key
+from hooks.rotation.policy.due import is_requested, order_key
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.governance import GovernanceKind
+from hooks.rotation.policy.unrotatable import drifted_nodes_stay
 from hooks.rotation.reports.events import event_about, event_name, with_period
 
 # The limit applies only to the ShortLead Events. The gauge counts all such NodeClaims.
@@ -42,6 +43,7 @@ def pool_warning_events(
         return ()
     return (
         *_pool_events(view, governed.policy, decision),
+        *_drift_events(view, governed.policy),
         *_short_lead_events(view, governed, short_lead_claims),
     )
 
@@ -79,6 +81,22 @@ def _pool_events(view: View, policy: Policy, decision: Decision) -> Iterator[Emi
     for reason, note in notes.items():
         name = _event_name_for(view, policy, reason)
         yield event_about(view.pool, name, reason, note, view.now)
+
+
+def _drift_events(view: View, policy: Policy) -> Iterator[EmitEvent]:
+    """Yield a Warning if nodes are Drifted, and neither Karpenter nor noderotation will replace them."""
+    pool = view.pool
+    if policy.rotate_drifted or not pool.drift_is_held:
+        return
+    drifted = [claim for claim in view.obs.claims if claim.drifted and not claim.deleting]
+    if all(is_requested(pool, claim) for claim in drifted):
+        return
+    # The newest of the nodes is the last to be replaced, so each wave of drift has one Event.
+    newest = max(drifted, key=lambda claim: (claim.created, claim.name))
+    finding = drifted_nodes_stay(pool)
+    name = _event_name_for(view, policy, finding.code, newest.uid)
+    note = f"NodeClaim {newest.name} is Drifted. {finding.message}"
+    yield event_about(pool, name, finding.code, note, view.now)
 
 
 def _short_lead_events(

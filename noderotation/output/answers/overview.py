@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Final
 
 from forecast import drift_outlook
 from forecast.model.comparison import downtime_of
 from forecast.model.plan import PoolPlan
 from forecast.report import Report
-from forecast.selection import narrow, select
+from forecast.selection import Question, narrow, select
 from forecast.wording import counted, named, roughly
 from hooks.rotation.model.codes import ObjectCode
+from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Exclusion
 from hooks.rotation.model.selectors import format_selector
 from noderotation.output import words
@@ -22,9 +24,11 @@ from noderotation.output.comparison import cost_sentence, hours_sentence, measur
 from noderotation.output.harms import harms_of
 from noderotation.output.layout import GAP, Block, Items, Table
 
+_MAX_NAMED: Final = 2
+
 
 def alone_headline(report: Report, place: str = "") -> str:
-    """Return two sentences on how many nodes Karpenter expires, and how many workloads go down."""
+    """Return a sentence on how many nodes Karpenter expires, and when."""
     total = report.comparison.expected.total
     if not total.drained:
         return f"Karpenter expires no node{place} {parts.period(report)}."
@@ -33,19 +37,22 @@ def alone_headline(report: Report, place: str = "") -> str:
         "With only the graceful drain" if report.fleet.graceful_drain else "Without noderotation"
     )
     verb = "expires" if total.expired == total.drained else "replaces"
-    text = (
+    return (
         f"{setup}, Karpenter {verb} {counted(total.drained, 'node')}{place}"
         f" {parts.period(report)}: {total.in_working_hours:,} in working hours, and"
         f" {burst if total.most_at_once > 1 else 'only one at a time'}."
     )
-    if not report.comparison.replicas:
-        return text
-    if not total.workloads_down:
-        return f"{text} No workload loses all its replicas."
-    down = counted(total.workloads_down, "workload")
-    if not total.several_replicas_down:
-        return f"{text} {down} with a single replica will go down."
-    return f"{text} {down} will lose all replicas ({total.single_replicas_down:,} with a single replica)."
+
+
+def _workloads_first(report: Report, headline: str) -> str:
+    """Return the first paragraph, which begins with the workloads that go down and names the worst ones."""
+    text = parts.downtime_headline(report)
+    titles = [
+        own[0].workload.title for own in parts.by_workload(report.comparison.expected.outages)
+    ]
+    if titles:
+        text = f"{text.removesuffix('.')}: {format_name_list(titles, _MAX_NAMED)}."
+    return f"{text} {headline}".lstrip()
 
 
 def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:
@@ -54,7 +61,7 @@ def karpenter_alone(report: Report, pool: str | None, *, complete: bool) -> Iter
     place = "" if pool is None else f" of NodePool {pool}"
     if report.has_policy and pool is None:
         yield _why_unselected(report)
-    yield alone_headline(report, place)
+    yield _workloads_first(report, alone_headline(report, place))
     if side.drains:
         yield cost_sentence(report.comparison)
     yield from _findings(report)
@@ -133,7 +140,7 @@ def _pool_table(report: Report) -> Table:
 
 def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Block]:
     """Yield the summary of the plan for one NodePool, or for all NodePools."""
-    yield _planned_headline(report, pool)
+    yield _workloads_first(report, _planned_headline(report, pool))
     yield Items("finding", list(_exclusions(report)), wanted=4, is_urgent=True)
     yield from _findings(report)
     yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
@@ -141,7 +148,7 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
     yield from filter(None, [drift_outlook.baseline_caveat(report.drift)])
     yield Items("", [hours_sentence(report.comparison)], wanted=4)
     if pool is not None or complete:
-        tonight = select(report, pool, None, None, next_window=True)
+        tonight = select(report, Question(pool, next_window=True))
         yield Items("window", list(window_sentences(narrow(report, tonight), tonight)), wanted=3)
         # Of the nodes that do not exist yet, only those that are late deserve a row on a short list.
         lives = (
@@ -150,7 +157,9 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
         yield parts.node_table(report, words.worst_first(lives), wanted=3)
     yield from _remarks(report, complete=complete)
     if pool is None and not complete:
-        yield Items("", ["For details, add --next-window, --pool, --node, --workload or --all."])
+        yield Items(
+            "", ["For details, add --next-window, --pool, --node, -n, --workload or --all."]
+        )
 
 
 def _planned_headline(report: Report, pool: str | None) -> str:

@@ -73,6 +73,20 @@ def outage_sentence(outages: Sequence[Outage]) -> str:
     )
 
 
+def downtime_headline(report: Report) -> str:
+    """Return how many workloads go down, with and without noderotation, or "" if the input has no Pods."""
+    comparison = report.comparison
+    if not comparison.replicas:
+        return ""
+    count = comparison.expected.total.workloads_down
+    text = f"{counted(count, 'workload') if count else 'No workload'} will go down {period(report)}"
+    if comparison.expected is comparison.alone:
+        return f"{text}."
+    return (
+        f"{text}, against {comparison.alone.total.workloads_down or 'none'} with Karpenter alone."
+    )
+
+
 def fatal_findings(report: Report) -> Items:
     """Return the problems that prevent all rotations in the report's NodePools."""
     return Items("fatal finding", list(_findings(report, "fatal")), wanted=2, is_urgent=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from forecast.report import Report
 from forecast.selection import Selection
 from noderotation.console import to_json
-from noderotation.output.answers import node, overview, window, workload
+from noderotation.output.answers import namespace, node, overview, window, workload
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import (
     SCREEN,
@@ -45,6 +45,8 @@ def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bo
         return list(node.one_node(report, selection, selection.claim, complete=complete))
     if selection.windows is not None:
         return list(window.next_window(whole, report, selection, complete=complete))
+    if selection.namespace is not None:
+        return list(namespace.one_namespace(report, selection.namespace))
     summary = overview.planned if report.plan.pools else overview.karpenter_alone
     return list(summary(report, selection.pool, complete=complete))
 
@@ -58,4 +60,6 @@ def _selection_fields(report: Report, selection: Selection) -> dict[str, object]
         "node": (claim and is_existing and claim.node_name) or None,
         "workload": selection.workload and workload.workload_fields(report, selection.workload),
         "nextWindowEnd": selection.until,
+        "namespace": selection.namespace,
+        "changes": selection.namespace and namespace.change_fields(report, selection.namespace),
     }

@@ -87,7 +87,7 @@ def _settings(policy: Policy) -> Fields:
             | ({"reason": each.reason} if each.reason else {})
             for each in policy.exclusions
         ],
-        "strategy": _strategy(policy),
+        "strategy": policy.strategy,
         "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold,
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,
@@ -119,12 +119,6 @@ def _settings(policy: Policy) -> Fields:
             "operatorManagedBudgets": safety.managed_budgets,
         },
     }
-
-
-def _strategy(policy: Policy) -> str:
-    if policy.recreate:
-        return "Recreate"
-    return "MoveFirst" if policy.move_first else "Surge"
 
 
 def _jobs(jobs: Jobs) -> Fields:

@@ -9,11 +9,11 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.policy_changes import DEFAULT_WINDOW
 from forecast.suggest.drafts import Draft
-from forecast.suggest.pool_changes import PoolChange
 from forecast.suggest.problems import MORE_HOURS, Problem
-from forecast.suggest.suggestion import Suggestion, named_pools
+from forecast.suggest.steps import Step
+from forecast.suggest.suggestion import Suggestion
 from forecast.suggest.tuning import SLOWDOWN
-from forecast.wording import counted, local
+from forecast.wording import counted, local, named_pools
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
@@ -99,12 +99,12 @@ def verdict_text(suggestion: Suggestion) -> str:
 
 def details_text(suggestion: Suggestion) -> str:
     """Return the changes to policies and NodePools, and the unsolved problems, as YAML comments."""
-    return "\n".join(_detail_lines(suggestion, suggestion.changes, _describe_unsolved(suggestion)))
+    return "\n".join(_detail_lines(suggestion, suggestion.steps, _describe_unsolved(suggestion)))
 
 
 def brief_text(suggestion: Suggestion) -> str:
     """Return a summary that omits the benefits, the optional changes and the causes of unsolved problems."""
-    required = [change for change in suggestion.changes if change.required]
+    required = [step for step in suggestion.steps if step.required]
     costs = "; ".join(
         f"{row.label} {row.alone} -> {row.planned}"
         for row in measure_rows(suggestion.comparison)
@@ -117,7 +117,7 @@ def brief_text(suggestion: Suggestion) -> str:
 
 
 def _detail_lines(
-    suggestion: Suggestion, changes: Sequence[PoolChange], unsolved: Sequence[str]
+    suggestion: Suggestion, steps: Sequence[Step], unsolved: Sequence[str]
 ) -> list[str]:
     decisions = (
         *_describe_left_out(suggestion),
@@ -125,13 +125,10 @@ def _detail_lines(
         *suggestion.drift,
     )
     lines = [line for text in decisions for line in _comment(text)]
-    for change in changes:
-        need = "Required" if change.required else "Optional"
-        effect = ". The existing nodes then become Drifted" if change.drifts else ""
-        warning = f" ({change.fixes})" if change.fixes else ""
-        heading = _comment(f"{need}: Run this {change.purpose}{warning}{effect}:")
-        lines += [] if heading[0] in lines else heading
-        lines.append(f"#   {printable(change.command)}")
+    for number, step in enumerate(steps, 1):
+        need = "Required" if step.required else "Optional"
+        lines += _comment(f"{number}. {need}: {step.message}{':' if step.commands else ''}")
+        lines += (f"#   {printable(command)}" for command in step.commands)
     texts = (*unsolved, *_describe_findings(suggestion), *suggestion.notes)
     return lines + [line for text in texts for line in _comment(text)]
 
@@ -159,6 +156,8 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
     expiries = next(label for attribute, _, label in MEASURES if attribute == "expired")
     rows = [row for row in measure_rows(comparison) if row.label != expiries]
     benefits = [row for row in rows if row.verdict == "better" and not row.is_cost]
+    # What happens to the workloads matters most.
+    benefits.sort(key=lambda row: not row.label.startswith("Workloads that"))
     shown = (*benefits[:_BENEFITS_SHOWN], *(row for row in rows if row.is_cost))
     span = format_human_duration(suggestion.compared_span)
     table = table_lines(
@@ -188,7 +187,8 @@ def _verdict(suggestion: Suggestion) -> str:
         is_refused = any(each.outcome == "unchanged" for each in suggestion.problems)
         why = "your flags would make nodes expire" if is_refused else "no tested change is better"
         return f"Keep your current policies: {why}. If you keep them, {outcome}."
-    changes = " and the required changes" if _dependent_pools(suggestion) else ""
+    is_enough = all(step.action == "applyPolicies" for step in suggestion.steps if step.required)
+    changes = "" if is_enough else " and the required steps"
     today = f"If you change nothing, {suggestion.expiring_today or 'none'} will."
     text = f"With these policies{changes}, {outcome}. {today}"
     if count == suggestion.expiring_today and suggestion.is_strengthened:
@@ -327,12 +327,22 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             for each in draft.members
             if not each.is_skipped
         ],
+        "steps": [
+            {
+                "action": step.action,
+                "required": step.required,
+                "message": step.message,
+                "commands": list(step.commands),
+                "helmValues": dict(step.helm_values),
+            }
+            for step in suggestion.steps
+        ],
         "nodePoolChanges": [
             {
                 "nodePools": list(change.pools),
                 "required": change.required,
                 "driftsNodes": change.drifts,
-                "message": f"Make this change {change.purpose}.",
+                "message": f"{change.purpose}.",
                 "patch": change.patch,
                 "command": change.command,
             }

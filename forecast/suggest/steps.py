@@ -1,0 +1,50 @@
+"""Put everything that the user has to do into an order in which no step makes Karpenter drain a node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
+from typing import Final, Literal
+
+from forecast.recommended import CHART_VALUES
+from forecast.suggest.pool_changes import PoolChange
+
+POLICY_FILE: Final = "policies.yaml"
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One thing to do. It is safe to stop after any step."""
+
+    action: Literal["changeNodePools", "install", "applyPolicies"]
+    message: str
+    commands: Sequence[str] = ()
+    required: bool = True
+    """Whether the forecast assumes the step."""
+    helm_values: Mapping[str, object] = field(default_factory=dict)
+
+
+def steps_of(changes: Sequence[PoolChange], *, installs: bool, applies: bool) -> list[Step]:
+    """Return the steps for the ordered ``changes``, the Helm values and the policies, where they are needed.
+
+    The optional changes drift nodes, so they wait until drift is blocked and a policy rotates those nodes.
+    """
+    steps = _pool_steps(change for change in changes if change.required)
+    if installs:
+        values = ",".join(f"{key}={str(value).lower()}" for key, value in CHART_VALUES.items())
+        message = f"Install or upgrade the Helm chart with --set {values}"
+        steps.append(Step("install", message, helm_values=CHART_VALUES))
+    if applies:
+        command = f"kubectl apply -f {POLICY_FILE}"
+        steps.append(Step("applyPolicies", "Apply the policies", (command,)))
+    return steps + _pool_steps(change for change in changes if not change.required)
+
+
+def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
+    steps = []
+    for purpose, group in groupby(changes, lambda change: change.purpose):
+        alike = list(group)
+        commands = [change.command for change in alike]
+        steps.append(Step("changeNodePools", purpose, commands, alike[0].required))
+    return steps

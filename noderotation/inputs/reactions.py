@@ -1,0 +1,147 @@
+"""Work out how a cluster reacts to a changed object: what it refuses, and what its controllers update."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from functools import partial
+from math import ceil
+from typing import Final
+
+from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
+from hooks import names
+from hooks.protocol.common_fields import parse_requirements
+from hooks.protocol.controllers import parse_controller
+from hooks.protocol.karpenter import defaults_of
+from hooks.protocol.nodepool_file import parse_nodepool_file
+from hooks.protocol.policy import parse_policy
+from hooks.protocol.suggestions import format_value
+from hooks.rotation.model.durations import parse_karpenter_duration
+from hooks.rotation.model.policy import InvalidPolicy
+from hooks.rotation.successor.requirements import labels_satisfy
+from noderotation.console import InputError
+from noderotation.inputs.documents import Document, Json, mapping_at, parse_document, text_at
+
+_PDB: Final = "PodDisruptionBudget"
+_PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")
+_DURATIONS: Final = ("expireAfter", "terminationGracePeriod")
+_MAX_PERCENTAGE: Final = 100
+
+
+def validate(old: Json, new: Document) -> None:
+    """Raise InputError if the change from ``old`` makes the object invalid."""
+    kind = str(old.get("kind"))
+    if kind in {"Deployment", "StatefulSet"}:
+        parse_document(partial(parse_controller, kind), new)
+    known = set(_problems(old))
+    problems = [each for each in _problems(new.value) if each not in known]
+    if kind == names.NODEPOOL_KIND:
+        problems += _forbidden_changes(old, new.value)
+    if problems:
+        name = text_at(old, "metadata", "name")
+        raise InputError(f"{new.source}: {kind} {name} would be invalid. {' '.join(problems[:3])}")
+
+
+def _problems(value: Json) -> Iterator[str]:
+    kind = value.get("kind")
+    if kind == names.NODEPOOL_KIND:
+        yield from (finding.message for finding in parse_nodepool_file(value).findings)
+        if problem := drift_budgets_of(parse_disruption(value)).problem:
+            yield problem
+    elif kind == names.POLICY_KIND and isinstance(policy := parse_policy(value), InvalidPolicy):
+        yield from (finding.message for finding in policy.problems)
+    elif kind == _PDB:
+        yield from _pdb_problems(mapping_at(value, "spec"))
+
+
+def _forbidden_changes(old: Json, new: Json) -> Iterator[str]:
+    for key in ("nodeClassRef", "requirements"):
+        if key in _template_spec(old) and key not in _template_spec(new):
+            yield (
+                f"spec.template.spec.{key} is required, but kubectl apply would remove it. Write the"
+                " NodePool's whole manifest."
+            )
+    replicas = [mapping_at(each, "spec").get("replicas") for each in (old, new)]
+    if replicas.count(None) == 1:
+        yield (
+            f"spec.replicas is {format_value(replicas[1])}, but Karpenter lets no NodePool change"
+            " between a static and a dynamic size. Create another NodePool instead."
+        )
+
+
+def _pdb_problems(spec: Json) -> Iterator[str]:
+    if all(key in spec for key in _PDB_LIMITS):
+        found = " and ".join(f"spec.{key} is {format_value(spec[key])}" for key in _PDB_LIMITS)
+        yield f"{found}, but only one may be set. Set the other one to null."
+    for key in _PDB_LIMITS:
+        if key in spec and _pods_in(spec[key], 0) is None:
+            found = format_value(spec[key])
+            yield f'spec.{key} is {found}. Write a number of Pods, or a share such as "50%".'
+
+
+def _pods_in(limit: object, expected: int) -> int | None:
+    """Return the number of Pods that a PDB's limit stands for, or None if the limit is invalid."""
+    if type(limit) is int:
+        return limit if limit >= 0 else None
+    digits = limit.removesuffix("%") if isinstance(limit, str) and limit.endswith("%") else ""
+    if not (digits.isascii() and digits.isdigit() and len(digits) <= len(str(_MAX_PERCENTAGE))):
+        return None
+    percent = int(digits)
+    return ceil(expected * percent / _MAX_PERCENTAGE) if percent <= _MAX_PERCENTAGE else None
+
+
+def with_new_status(old: Json, new: Json) -> Json:
+    """Return the changed object with what its controller writes about the change."""
+    if old.get("kind") == _PDB and old.get("spec") != new.get("spec"):
+        return {**new, "status": _pdb_status(old, mapping_at(new, "spec"))}
+    return new
+
+
+def _pdb_status(old: Json, spec: Json) -> Json | None:
+    """Return the status under the new ``spec``, or None if the old one says nothing about its Pods."""
+    status = mapping_at(old, "status")
+    expected = status.get("expectedPods")
+    healthy = status.get("currentHealthy")
+    has_same_pods = spec.get("selector") == mapping_at(old, "spec").get("selector")
+    if not (has_same_pods and isinstance(expected, int) and isinstance(healthy, int)):
+        return None
+    desired = _pods_in(spec.get("minAvailable"), expected) or 0
+    if (unavailable := _pods_in(spec.get("maxUnavailable"), expected)) is not None:
+        desired = max(expected - unavailable, 0)
+    return {**status, "desiredHealthy": desired, "disruptionsAllowed": max(healthy - desired, 0)}
+
+
+def drifts(claim: Json, old_pool: Json, new_pool: Json) -> bool:
+    """Return whether Karpenter marks the NodeClaim as Drifted when its NodePool is changed."""
+    if _hashed_fields(old_pool) != _hashed_fields(new_pool):
+        return True
+    # Changed requirements drift only the nodes that no longer meet them.
+    before, after = (
+        parse_requirements(_template_spec(pool).get("requirements"))
+        for pool in (old_pool, new_pool)
+    )
+    labels = {k: str(v) for k, v in mapping_at(mapping_at(claim, "metadata"), "labels").items()}
+    return not all(labels_satisfy(each, labels) for each in after if each not in before)
+
+
+def _template_spec(pool: Json) -> Json:
+    return mapping_at(mapping_at(mapping_at(pool, "spec"), "template"), "spec")
+
+
+def _hashed_fields(pool: Json) -> object:
+    """Return the part of the NodePool's template whose change drifts every node, in a normal form."""
+    template = mapping_at(mapping_at(pool, "spec"), "template")
+    spec = {**defaults_of(_template_spec(pool)), **_template_spec(pool), "requirements": None}
+    for key in _DURATIONS:
+        if key in spec:
+            spec[key] = repr(parse_karpenter_duration(str(spec[key])))
+    return _significant({**template, "spec": spec})
+
+
+def _significant(value: object) -> object:
+    """Return the value without empty fields and with sorted lists, because Karpenter's hash ignores both."""
+    if isinstance(value, dict):
+        return {str(key): kept for key, part in value.items() if (kept := _significant(part))}
+    if isinstance(value, list):
+        return sorted(json.dumps(_significant(item), sort_keys=True, default=str) for item in value)
+    return value

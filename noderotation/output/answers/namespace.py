@@ -1,0 +1,66 @@
+"""Answer what the owners of one namespace must change, so that their workloads survive a drain."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from forecast.report import Report
+from forecast.wording import counted
+from hooks.rotation.model.records import Workload
+from noderotation.output.answers import parts
+from noderotation.output.harms import Harm, harms_of_workload, seriousness
+from noderotation.output.layout import GAP, Block, Items
+
+
+def one_namespace(report: Report, namespace: str) -> Iterator[Block]:
+    """Yield the answer to ``--namespace``. The list is never cut, because a team works through all of it."""
+    workloads = _workloads_of(report, namespace)
+    if not workloads:
+        yield f"Namespace {namespace} is not affected, because none of its Pods is on a node of Karpenter."
+        return
+    harms = [(each, harm) for each in workloads for harm in harms_of_workload(report, each)]
+    troubled = len({workload for workload, _ in harms})
+    verb = "needs" if troubled <= 1 else "need"
+    yield (
+        f"In namespace {namespace}, {troubled or 'none'} of {counted(len(workloads), 'workload')} {verb}"
+        f" a change. {parts.downtime_headline(report)}"
+    )
+    by_advice = defaultdict(list)
+    for _, harm in sorted(harms, key=lambda each: seriousness(each[1])):
+        by_advice[harm.code, harm.advice].append(f"- {harm.message}")
+    for (code, advice), cases in by_advice.items():
+        yield GAP
+        yield Items("finding", [f"{code}:", *cases, advice], required=len(cases) + 2)
+    yield GAP
+    yield parts.fatal_findings(report)
+    yield from parts.note_lists(report)
+    if not report.has_policy:
+        yield parts.SUGGEST
+
+
+def _workloads_of(report: Report, namespace: str) -> list[Workload]:
+    return [
+        workload
+        for workload, replicas in report.comparison.replicas.items()
+        if workload.namespace == namespace and any(each.claim for each in replicas)
+    ]
+
+
+def change_fields(report: Report, namespace: str) -> list[dict[str, object]]:
+    """Return the JSON objects of the changes that the namespace's workloads need."""
+
+    def fields(workload: Workload, harm: Harm) -> dict[str, object]:
+        return {
+            "kind": workload.kind,
+            "name": workload.name,
+            "code": harm.code,
+            "message": harm.message,
+            "advice": harm.advice,
+        }
+
+    return [
+        fields(workload, harm)
+        for workload in _workloads_of(report, namespace)
+        for harm in harms_of_workload(report, workload)
+    ]
