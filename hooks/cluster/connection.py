@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, replace
+from http import HTTPStatus
 from types import MappingProxyType
 from typing import Final
 from urllib.parse import urlencode
@@ -73,6 +74,8 @@ class Connection:
     count: Callable[[str, Resource], AbstractContextManager[None]] = lambda *_: nullcontext()
     """Takes a verb and a resource, and counts the enclosed API call in the metrics of a server."""
     impersonation: Headers = ()
+    note_rejection: Callable[[str | None], None] = lambda _: None
+    """Takes the Authorization header of a request whose credentials the API server has rejected."""
 
     def accepting(self, media_types: str) -> Connection:
         """Return a copy of this Connection that asks for another form of the objects, such as metadata."""
@@ -226,7 +229,7 @@ class Connection:
                 " has passed"
             )
         try:
-            return send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
+            response = send_request(self.http, request, min(remaining, CALL_TIMEOUT), self.clock)
         except (HTTPError, OSError, ValueError) as error:
             if not repeated and is_safe_to_retry(request.method, error):
                 # OutOfTime would mean that nothing was sent, but one attempt has already
@@ -236,6 +239,9 @@ class Connection:
             raise Unavailable(
                 f"cannot reach the API server at {self.host}: {_describe_error(error)}"
             ) from error
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            self.note_rejection(authorization)
+        return response
 
 
 def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotonic) -> Connection:
@@ -256,7 +262,11 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
             f"cannot impersonate several groups or extra values at {host} through a proxy. Use an"
             " https:// address"
         )
-    return Connection(host, pool, access.authorization, clock, impersonation=headers)
+    connection = Connection(host, pool, access.authorization, clock, impersonation=headers)
+    if access.plugin is None:
+        return connection
+    access.plugin.on_new_certificate = pool.clear
+    return replace(connection, note_rejection=access.plugin.note_rejection)
 
 
 def _key_of(item: Json) -> tuple[object, object]:

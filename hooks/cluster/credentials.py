@@ -21,11 +21,19 @@ from kubernetes.client import Configuration
 from kubernetes.config.incluster_config import InClusterConfigLoader
 from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 
+from hooks.cluster.credential_plugin import CredentialPlugin, parse_plugin_config, plugin_for
 from hooks.cluster.errors import NotConfigured
 from hooks.cluster.impersonation import Headers, impersonation_headers
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
+_PATH_FIELDS: Final = frozenset(
+    {"tokenFile", "client-certificate", "client-key", "certificate-authority"}
+)
+_OWN_CREDENTIALS: Final = frozenset(
+    {"token", "tokenFile", "username", "client-certificate", "client-certificate-data"}
+)
+"""The fields of a user with which kubectl does not run the user's credential plugin."""
 
 # These classes of the client library have no type annotations, so tests check their signatures.
 _kubeconfig_merger: Callable[..., Any] = KubeConfigMerger
@@ -48,6 +56,7 @@ class ClusterAccess:
     impersonation: Headers = ()
     name: str = ""
     """The name of the cluster in the kubeconfig, if there is one."""
+    plugin: CredentialPlugin | None = None
 
 
 class TokenFile:
@@ -146,17 +155,34 @@ def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
     entry = merged["clusters"].get_with_name(selected["cluster"])
     cluster = _normalize(entry.safe_get("cluster"), entry.path)
     _check_trust(cluster)
-    user: Mapping[str, Any] = {}
+    user: dict[str, Any] = {}
     if selected.get("user"):
         entry = merged["users"].get_with_name(selected["user"])
         user = _normalize(entry.safe_get("user") or {}, entry.path)
     impersonation = impersonation_headers(user)
+    # Without this field, the client library does not run the plugin itself.
+    plugin_fields = user.pop("exec", None)
     configuration = Configuration()
     loader.load_and_set(configuration)
     if "proxy-url" not in cluster:
         _skip_proxy_for_loopback(configuration)
-    authorization = _authorization_of(user, configuration)
-    return ClusterAccess(configuration, authorization, impersonation, str(selected["cluster"]))
+    plugin = None
+    if plugin_fields and _OWN_CREDENTIALS.isdisjoint(user) and not configuration.api_key:
+        folder = Path(entry.path).absolute().parent
+        plugin = plugin_for(parse_plugin_config(plugin_fields, folder, cluster))
+        _log_in(plugin, configuration)
+    authorization = plugin.authorization if plugin else _authorization_of(user, configuration)
+    return ClusterAccess(
+        configuration, authorization, impersonation, name=str(selected["cluster"]), plugin=plugin
+    )
+
+
+def _log_in(plugin: CredentialPlugin, configuration: Configuration) -> None:
+    """Run the plugin before the first request, because the connection may need its client certificate."""
+    plugin.authorization()
+    if plugin.certificate_file is not None:
+        configuration.cert_file = str(plugin.certificate_file)
+        configuration.key_file = None
 
 
 def _normalize(fields: dict[str, Any], file: str) -> dict[str, Any]:
@@ -167,7 +193,7 @@ def _normalize(fields: dict[str, Any], file: str) -> dict[str, Any]:
     for key, value in tuple(fields.items()):
         if value is None or value == "":
             del fields[key]
-        elif key in {"tokenFile", "client-certificate", "client-key"}:
+        elif key in _PATH_FIELDS:
             fields[key] = str(Path(file).absolute().parent / value)
     return fields
 
@@ -188,10 +214,6 @@ def _check_trust(cluster: Mapping[str, Any]) -> None:
 def _authorization_of(user: Mapping[str, Any], configuration: Configuration) -> Authorization:
     if "tokenFile" in user:
         return TokenFile(Path(user["tokenFile"]))
-    if user.get("exec") and not (configuration.api_key or configuration.cert_file):
-        raise NotConfigured(
-            f"the credential plugin {user['exec'].get('command')} returned no credentials"
-        )
     if user.get("auth-provider") and not configuration.api_key:
         raise NotConfigured(
             f"the auth-provider {user['auth-provider'].get('name')} returned no credentials. Use a"
@@ -201,10 +223,11 @@ def _authorization_of(user: Mapping[str, Any], configuration: Configuration) -> 
 
 
 def _authorization_header(configuration: Configuration) -> str | None:
-    # This runs the client library's refresh hook, which calls the credential plugin again if
-    # needed.
+    # The name of the only key depends on the version of the client library.
+    name = next(iter(configuration.api_key), "BearerToken")
+    # This runs the client library's refresh hook, which renews the token of an auth-provider.
     try:
-        return configuration.get_api_key_with_prefix("BearerToken")
+        return configuration.get_api_key_with_prefix(name)
     except Exception as error:
         raise NotConfigured(f"cannot renew the credentials: {error}") from error
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import stat
 from pathlib import Path
 
 import pytest
@@ -113,27 +112,6 @@ def test_a_context_may_name_no_user(tmp_path: Path) -> None:
     assert find_access(str(path)).authorization() is None
 
 
-def plugin(folder: Path, script: str) -> dict[str, object]:
-    path = folder / "plugin"
-    path.write_text(f"#!/bin/sh\n{script}\n")
-    path.chmod(path.stat().st_mode | stat.S_IXUSR)
-    return {
-        "exec": {"apiVersion": "client.authentication.k8s.io/v1", "command": str(path), "args": []}
-    }
-
-
-def test_a_credential_plugin_is_asked_again_when_its_token_is_old(tmp_path: Path) -> None:
-    user = plugin(
-        tmp_path,
-        f'echo x >> {tmp_path}/calls; n=$(wc -l < {tmp_path}/calls | tr -d " ")\n'
-        'echo \'{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":'
-        '{"token":"token-\'$n\'","expirationTimestamp":"2020-01-01T00:00:00Z"}}\'',
-    )
-    found = find_access(kubeconfig(tmp_path, URL, user))
-    assert found.authorization() == "Bearer token-2"
-    assert found.authorization() == "Bearer token-3"
-
-
 def test_credentials_that_cannot_be_renewed_are_one_clear_line(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -145,14 +123,6 @@ def test_credentials_that_cannot_be_renewed_are_one_clear_line(
     monkeypatch.setattr(found.configuration, "refresh_api_key_hook", refresh)
     with pytest.raises(NotConfigured, match=r"^cannot renew the credentials: the plugin is gone$"):
         found.authorization()
-
-
-def test_a_credential_plugin_that_fails_is_named(tmp_path: Path) -> None:
-    # The library goes on without credentials, which would end in a puzzling 403 of "anonymous".
-    with pytest.raises(
-        NotConfigured, match=r"^the credential plugin .*/plugin returned no credentials$"
-    ):
-        find_access(kubeconfig(tmp_path, URL, plugin(tmp_path, "exit 1")))
 
 
 @pytest.mark.parametrize(
