@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from forecast.history.archive import Archive
 from forecast.history.incidents import PoolIncident, incidents_of
 from forecast.history.node_ages import NodeAge, known_nodes, node_ages
 from forecast.history.period import Period
+from forecast.history.pod_names import owners_of_pod
 from forecast.history.unknowns import MISSING_CLAIMS, MISSING_INPUT, NO_POLICY, Unknown, unknowns_of
 from forecast.wording import counted, short_node_name
 from hooks.history.model import NodeFacts, RotationRecord
@@ -75,10 +76,22 @@ def similar_workloads(archive: Archive, wanted: str) -> str:
     return f"The closest names are {', '.join(map(repr, closest_names(wanted[:253], moved)))}."
 
 
+def _workload_of_pod(archive: Archive, wanted: str) -> str | None:
+    """Return the recorded workload that is meant if ``wanted`` is the name of a Pod, and otherwise None."""
+    recorded = {each for record in archive.records for each in record.workloads}
+    if any(wanted in workload_names(each) for each in recorded):
+        return None
+    owners = owners_of_pod(wanted, recorded)
+    return owners[0] if len(owners) == 1 else None
+
+
 def select_history(
     archive: Archive, period: Period, filters: Filters, notes: Sequence[str]
 ) -> History:
     """Return the records that the filters select, and the gaps in which such records can be missing."""
+    if filters.workload and (owner := _workload_of_pod(archive, filters.workload)):
+        notes = [f"{filters.workload} is named like a Pod of {owner}, which is shown.", *notes]
+        filters = replace(filters, workload=owner)
     nodes = [
         age
         for age in (known_nodes(archive, period.until) if filters.node else ())

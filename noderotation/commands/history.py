@@ -32,7 +32,7 @@ _DEFAULT_PERIOD: Final = timedelta(hours=24)
     "--workload",
     metavar="NAMESPACE/NAME",
     default="",
-    help="Only the attempts and nodes that involved this workload.",
+    help="Only the attempts and nodes that involved this workload, or the workload of this Pod.",
 )
 @click.option(
     "--outcome",

@@ -99,6 +99,7 @@ def test_a_rare_failure_is_not_pushed_out_by_a_common_one() -> None:
         ("--since 2026-10-29 --pool batch", ["batch-c Consolidated", "batch-b Expired"]),
         ("--outcome failed --outcome Expired", ["api-a Failed", "batch-b Expired"]),
         ("--workload shop/web", ["api-a Failed", "api-a Rotated"]),
+        ("--workload shop/web-5d8f7c9b6-x7k2p", ["api-a Failed", "api-a Rotated"]),
         ("--node batch-c", ["batch-c Consolidated"]),
         ("--node node-of-batch-c", ["batch-c Consolidated"]),
         ("--node node-of-batch-c.eu-central-1.compute.internal", ["batch-c Consolidated"]),
