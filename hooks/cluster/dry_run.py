@@ -21,6 +21,8 @@ from hooks.cluster.verbs import ApiClient
 from hooks.rotation.model.reader import Reader
 
 _DRY_RUN: Final = "All"
+PROXY_TIMEOUT: Final = 4.0
+"""The seconds to wait for the API server's proxy, which hangs if a firewall drops its packets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +58,8 @@ class DryRunClient:
 
     def text(self, path: str) -> str:
         """Return the text at an API path, such as a Pod's metrics behind the API server's proxy."""
-        response = self._send("GET", path, {"Accept": "*/*"})
+        impatient = self._connection.within(self._connection.clock() + PROXY_TIMEOUT)
+        response = _send(impatient, "GET", path, {"Accept": "*/*"})
         if response.status not in OK:
             raise error_of(path, response.status, response.body)
         return response.body.decode(errors="replace")
@@ -93,8 +96,12 @@ class DryRunClient:
         headers = {"Accept": JSON, "Content-Type": JSON_PATCH if method == "PATCH" else JSON}
         if as_user:
             headers[IMPERSONATE_USER] = as_user
-        response = self._send(
-            method, f"{path}?dryRun={_DRY_RUN}", headers, json.dumps(body).encode()
+        response = _send(
+            self._connection,
+            method,
+            f"{path}?dryRun={_DRY_RUN}",
+            headers,
+            json.dumps(body).encode(),
         )
         warnings = response.headers.get("Warning", "")
         if response.status in OK:
@@ -102,9 +109,13 @@ class DryRunClient:
         error = error_of(path, response.status, response.body)
         return DryRunResult(error, {}, warnings)
 
-    def _send(
-        self, method: str, path: str, headers: Mapping[str, str], payload: bytes | None = None
-    ) -> Response:
-        url = f"{self._connection.host}{path}"
-        headers = {**headers, "User-Agent": "noderotation"}
-        return self._connection.send(Request(method, url, headers, payload))
+
+def _send(
+    connection: Connection,
+    method: str,
+    path: str,
+    headers: Mapping[str, str],
+    payload: bytes | None = None,
+) -> Response:
+    headers = {**headers, "User-Agent": "noderotation"}
+    return connection.send(Request(method, f"{connection.host}{path}", headers, payload))

@@ -2,7 +2,7 @@
 
 Metacontroller calls the hook server for every NodePool once per resync period, even if no RotationPolicy
 exists. This module watches the counters of those calls. Only a counter that rises is evidence, because a
-counter's value may be days old.
+counter's value may be days old. If the counters cannot be read, :mod:`noderotation.doctor.traces` decides.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from typing import Final, TypeAlias
 
 from hooks import names
 from hooks.cluster.errors import ClusterError
-from hooks.cluster.resources import PODS, event_resource_of
-from hooks.cluster.responses import Json
+from hooks.cluster.resources import PODS
 from hooks.telemetry.definitions import HOOK_DURATION
-from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.error_events import RECENT, last_seen, read_error_events
+from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import (
     CannotCheck,
     Outcome,
@@ -32,13 +32,12 @@ from noderotation.doctor.results import (
     run,
     warning,
 )
+from noderotation.doctor.traces import judge_traces
 from noderotation.doctor.workloads import Workload
 
 POLL_SECONDS: Final = 2.0
 RESYNC_MARGIN: Final = 10
 """The number of seconds by which a periodic call may be late."""
-RECENT: Final = timedelta(minutes=10)
-"""How old a recent Event can be. Metacontroller updates a repeated Event only every five minutes."""
 _OK: Final = "200"
 _UNAUTHORIZED: Final = "401"
 _SAMPLE: Final = re.compile(r"^(\w+)\{(.*)\} (\S+)$", re.MULTILINE)
@@ -121,6 +120,10 @@ def _metacontroller_counters(installation: Installation) -> _Counters:
     return _Counters(workload, address.rpartition(":")[2], classify)
 
 
+class _NoCounters(Exception):
+    """Neither program's counters can be read. The message quotes both failures."""
+
+
 def _readable_counters(installation: Installation) -> tuple[_Counters, Counts]:
     """Return the first counters that can be read, with their current values."""
     problems = []
@@ -132,13 +135,28 @@ def _readable_counters(installation: Installation) -> tuple[_Counters, Counts]:
             return counters, counters.read()
         except (CannotCheck, ClusterError) as error:
             problems.append(str(error))
-    raise CannotCheck(
-        "Neither the hook server's nor Metacontroller's call counters are available through the API "
-        "server's proxy.",
-        "You need the permission to get pods/proxy, and the API server must be able to reach the "
-        f"Pods. You can also watch whether {HOOK_DURATION.name}_count rises in Prometheus.",
-        " / ".join(problems),
+    raise _NoCounters(" / ".join(problems))
+
+
+def _without_counters(installation: Installation, resync: int, refusal: str) -> Outcome:
+    """Return the outcome that the traces of the calls justify. ``refusal`` is the proxy's response."""
+    message = "The call counters are not available through the API server's proxy."
+    fix = (
+        "To use the counters, you need the permission to get pods/proxy, and the API server must reach "
+        f"the Pods. You can also watch whether {HOOK_DURATION.name}_count rises in Prometheus."
     )
+    # Without periodic calls, a broken installation would report no error.
+    if not resync:
+        raise CannotCheck(message, fix, refusal)
+    try:
+        return judge_traces(installation, timedelta(seconds=resync + RESYNC_MARGIN))
+    except CannotCheck as error:
+        unproven = error.outcome
+        raise CannotCheck(
+            f"{message} {unproven.message}", f"{unproven.fix} {fix}".lstrip(), refusal
+        ) from error
+    except ClusterError as error:
+        raise CannotCheck(message, fix, f"{refusal} / {error}") from error
 
 
 def _hook_calls(installation: Installation, wait: float) -> Outcome:
@@ -146,7 +164,11 @@ def _hook_calls(installation: Installation, wait: float) -> Outcome:
     if controller is None or not installation.nodepools:
         missing = "NodePool" if controller else f"DecoratorController {names.DECORATOR_CONTROLLER}"
         raise CannotCheck(f"The cluster has no {missing}, so Metacontroller has no call to make.")
-    counters, before = _readable_counters(installation)
+    resync = controller["spec"].get("resyncPeriodSeconds") or 0
+    try:
+        counters, before = _readable_counters(installation)
+    except _NoCounters as error:
+        return _without_counters(installation, resync, str(error))
     deadline = time.monotonic() + wait
     calls: Counts = Counter()
     while (remaining := deadline - time.monotonic()) > 0:
@@ -154,7 +176,7 @@ def _hook_calls(installation: Installation, wait: float) -> Outcome:
         calls = counters.read() - before
         if any(status == _UNAUTHORIZED or (sync and status == _OK) for _, sync, status in calls):
             break
-    return judge_calls(calls, wait, controller["spec"].get("resyncPeriodSeconds") or 0)
+    return judge_calls(calls, wait, resync)
 
 
 def judge_calls(calls: Counts, wait: float, resync: int) -> Outcome:
@@ -184,49 +206,23 @@ def judge_calls(calls: Counts, wait: float, resync: int) -> Outcome:
 
 
 def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
-    path = event_resource_of("v1").collection_path(names.EVENT_NAMESPACE)
-    lists = [
-        installation.client.first(path, MAX_OBJECTS, fields=f"reason={reason}")
-        for reason in ("SyncError", "CreateError")
-    ]
+    errors = read_error_events(installation)
     since = datetime.now(UTC) - RECENT
-    events = [
-        event
-        for found in lists
-        for event in found
-        if _is_about_noderotation(event["involvedObject"]) and _last_seen(event) > since
-    ]
+    events = [event for event in errors.events if last_seen(event) > since]
     if not events:
-        if any(len(found) == MAX_OBJECTS for found in lists):
-            raise CannotCheck(f"There are {MAX_OBJECTS} or more error Events, too many to read.")
+        errors.require_complete()
         return passed("Metacontroller has reported no error about noderotation for ten minutes.")
-    last = max(events, key=_last_seen)
+    last = max(events, key=last_seen)
     about, text = last["involvedObject"], last.get("message", "")
     message = (
         f"Metacontroller reported a {last['reason']} for the {about['kind']} {about['name']} at "
-        f"{_last_seen(last):%H:%M:%S} UTC."
+        f"{last_seen(last):%H:%M:%S} UTC."
     )
     if reached:
         fix = "Other calls succeed now. If the Event repeats, fix the cause that it names."
         return warning(message, fix, text)
     fix = "Fix the cause that the Event names. docs/install.md lists the common causes."
     return failed(message, _UNAUTHORIZED_FIX if re.search(r"\b401\b", text) else fix, text)
-
-
-def _is_about_noderotation(reference: Json) -> bool:
-    if reference.get("kind") in {"DecoratorController", "CompositeController"}:
-        ours = {names.DECORATOR_CONTROLLER, names.COMPOSITE_CONTROLLER, names.DRAIN_CONTROLLER}
-        return reference.get("name") in ours
-    return reference.get("kind") in {names.NODEPOOL_KIND, names.POLICY_KIND}
-
-
-def _last_seen(event: Json) -> datetime:
-    return datetime.fromisoformat(
-        (event.get("series") or {}).get("lastObservedTime")
-        or event.get("lastTimestamp")
-        or event.get("eventTime")
-        or event["metadata"]["creationTimestamp"]
-    )
 
 
 def _policy_status(installation: Installation) -> Outcome | None:

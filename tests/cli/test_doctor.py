@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import itertools
 import json
+import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -12,8 +13,10 @@ from typing import Any
 
 import pytest
 
+from hooks.cluster.connection import CALL_TIMEOUT
 from tests.cli.conftest import Run
-from tests.cluster.standin import Reply, Seen, StandIn, status_of
+from tests.cluster.standin import LONG, NOT_SERVED, Reply, Seen, StandIn, status_of
+from tests.forecast.dumps import policy
 from tests.manifest_files import ALL, HOOKS, SYSTEM, the
 from tests.support.old_ca import OldCa
 
@@ -27,6 +30,10 @@ CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 CRD = f"{CRDS}/rotationpolicies.noderotation.io"
 SERVICE = "/api/v1/namespaces/default/services/kubernetes"
 EVENTS = "/api/v1/namespaces/default/events"
+META_PODS = "/api/v1/namespaces/meta/pods"
+META_PROXY = f"{META_PODS}/hooks-1:9999/proxy/metrics"
+POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
+INVENTORIES = "/apis/noderotation.io/v1alpha1/nodeinventories"
 Cluster = dict[str, Any]
 """The response for each API path: an object, a Reply, or a function that returns a Reply."""
 
@@ -276,3 +283,102 @@ def test_an_invalid_flag_is_a_usage_error(run: Run, flag: str) -> None:
     done = run("doctor", flag)
     assert done.exit_code == 2
     assert flag.partition("=")[2] in done.stderr
+
+
+def ago(minutes: float) -> str:
+    return (datetime.now(UTC) - timedelta(minutes=minutes)).isoformat()
+
+
+def error_event(reason: str, minutes: float) -> Any:
+    about = {"kind": "NodePool", "name": "api"}
+    return {"involvedObject": about, "reason": reason, "lastTimestamp": ago(minutes)}
+
+
+@pytest.fixture
+def firewalled(cluster: Cluster) -> Cluster:
+    """A working installation that has been idle for a day, and whose Pods the API server cannot reach."""
+    metacontroller(cluster, ":v4.17.2")
+    for path in (PODS, META_PODS):
+        for one in cluster[path]["items"]:
+            one["status"]["conditions"][0]["lastTransitionTime"] = ago(600)
+    cluster[PROXY] = cluster[META_PROXY] = status_of(503, "ServiceUnavailable", message="timeout")
+    status = {"observedGeneration": 2, "nextWindow": ago(-60)}
+    rotation_policy = policy() | {"metadata": {"name": "nightly", "generation": 2}}
+    cluster[POLICIES] = {"items": [rotation_policy | {"status": status}]}
+    write = {"manager": "noderotation", "time": ago(1440)}
+    cluster[INVENTORIES] = {"items": [{"metadata": {"name": "api", "managedFields": [write]}}]}
+    return cluster
+
+
+def test_traces_in_the_api_replace_counters_that_hang(run: Run, firewalled: Cluster) -> None:
+    firewalled[PROXY] = firewalled[META_PROXY] = Reply(200, wait=LONG)
+    started = time.monotonic()
+    assert result(run, "hook-calls", wait=75)["status"] == "passed"
+    assert time.monotonic() - started < 2 * CALL_TIMEOUT
+
+
+def test_an_event_of_the_hook_server_is_a_trace_too(run: Run, firewalled: Cluster) -> None:
+    firewalled[INVENTORIES] = NOT_SERVED
+    event = error_event("RotationStarted", 20) | {"reportingInstance": "node-rotation"}
+    firewalled[EVENTS] = {"items": [event]}
+    assert result(run, "hook-calls")["status"] == "passed"
+
+
+@pytest.mark.parametrize(
+    ("path", "field", "value", "status", "message"),
+    [
+        (META_PODS, "status.conditions.0.status", "False", "failed", "no Pod of metacontroller"),
+        (META_PODS, "status.conditions.0.lastTransitionTime", 0, "notChecked", "just started"),
+        (POLICIES, "metadata.generation", "3", "notChecked", "missing or outdated"),
+        (POLICIES, "status.nextWindow", 5, "notChecked", "missing or outdated"),
+        (INVENTORIES, "metadata.managedFields.0.manager", "velero", "notChecked", "ever synced"),
+    ],
+)
+def test_traces_do_not_pass_an_installation_that_may_be_broken(
+    run: Run,
+    firewalled: Cluster,
+    *,
+    path: str,
+    field: str,
+    value: str | int,
+    status: str,
+    message: str,
+) -> None:
+    """A number as the ``value`` stands for the time so many minutes ago."""
+    *parents, last = field.split(".")
+    changed = firewalled[path]["items"][0]
+    for key in parents:
+        changed = changed[int(key) if key.isdigit() else key]
+    changed[last] = ago(value) if isinstance(value, int) else value
+    found = result(run, "hook-calls")
+    assert (found["status"], message in found["message"]) == (status, True)
+
+
+@pytest.mark.parametrize(
+    ("reason", "minutes", "synced", "statuses"),
+    [
+        ("SyncError", 4, 1440, ("notChecked", "failed")),
+        ("SyncError", 4, 3, ("passed", "warning")),
+        ("SyncError", 30, 1440, ("passed", "passed")),
+        ("CreateError", 15, 1440, ("notChecked", "passed")),
+    ],
+)
+def test_only_a_later_trace_outweighs_an_error(
+    run: Run,
+    firewalled: Cluster,
+    *,
+    reason: str,
+    minutes: int,
+    synced: int,
+    statuses: tuple[str, str],
+) -> None:
+    firewalled[EVENTS] = {"items": [error_event(reason, minutes)]}
+    firewalled[INVENTORIES]["items"][0]["metadata"]["managedFields"][0]["time"] = ago(synced)
+    assert (result(run, "hook-calls")["status"], result(run, "sync-errors")["status"]) == statuses
+
+
+def test_traces_need_a_policy_and_periodic_calls(run: Run, firewalled: Cluster) -> None:
+    firewalled[POLICIES] = {"items": []}
+    assert "Apply a RotationPolicy" in result(run, "hook-calls")["fix"]
+    del firewalled[DECORATOR]["spec"]["resyncPeriodSeconds"]
+    assert "Apply a RotationPolicy" not in result(run, "hook-calls")["fix"]

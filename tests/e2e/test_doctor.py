@@ -146,10 +146,19 @@ def world(plane: ControlPlane, server: HookServer) -> Iterator[World]:
     pod = thing("v1", "Pod", "hooks", NAMESPACE, spec={**installed, "schedulerName": "nobody"})
     pod["metadata"]["labels"] = deployment()["selector"]["matchLabels"]
     plane.api.apply_objects(thing("v1", "Namespace", "metacontroller"))
+    # The StatefulSet leaves this Pod alone, because its name has no ordinal.
+    running = {
+        "containers": [{"name": "metacontroller", "image": image}],
+        "schedulerName": "nobody",
+    }
+    controller = thing("v1", "Pod", "controller", "metacontroller", spec=running)
+    controller["metadata"]["labels"] = labels
     made = World(plane.api, POOL, stateful=0, stateless=1)
-    with present(plane, metacontroller, pod, *user("doctor", READ, *TRY), *user("reader", READ)):
+    users = (*user("doctor", READ, *TRY), *user("reader", READ))
+    with present(plane, metacontroller, pod, controller, *users):
         status = {"podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]}
         plane.api.patch("Pod", "hooks", {"status": status}, NAMESPACE, "status")
+        plane.api.patch("Pod", "controller", {"status": status}, "metacontroller", "status")
         made.create()
         yield made
     for kind in ("Deployment", "StatefulSet", "PodDisruptionBudget", "NodePool"):
@@ -222,6 +231,23 @@ def test_what_a_user_may_not_try_is_not_checked(plane: ControlPlane) -> None:
     assert results["hook-server-permissions"]["status"] == "notChecked"
     assert results["hook-calls"]["status"] == "notChecked"
     assert "address not allowed" in results["hook-calls"]["refusal"]
+
+
+def test_traces_in_the_api_suffice_where_the_api_server_reaches_no_pod(
+    plane: ControlPlane, doctor: Doctor
+) -> None:
+    """Nothing is replaced here, so the API server refuses to proxy to both Pods."""
+    with present(plane, policy(POOL, suspend=True)):
+        results = doctor.until("passed", "hook-calls", "policy-status")
+        assert "were not available" in results["hook-calls"]["message"]
+        assert doctor.run()[0] == 0
+        # Events expire after an hour, so the NodeInventory must be enough.
+        wait_until(
+            "a NodeInventory", lambda: plane.api.kubectl("get", "nodeinventories", "-o=name"), 60
+        )
+        ours = f"--field-selector=reportingComponent={names.REPORTING_CONTROLLER}"
+        plane.api.kubectl("delete", "events", f"--namespace={names.EVENT_NAMESPACE}", ours)
+        assert doctor.run()[1]["hook-calls"]["status"] == "passed"
 
 
 def test_admission_policies_are_quoted_and_the_installed_settings_are_used(
@@ -373,3 +399,20 @@ def test_the_webhook_passes_only_if_the_api_server_reaches_and_trusts_it(
     # The roles of the graceful drain were left out.
     assert results["eviction-server-permissions"]["status"] == "failed"
     assert "patch deployments.apps" in results["hook-server-permissions"]["message"]
+
+
+def test_old_traces_do_not_hide_that_the_hook_server_has_stopped_answering(
+    plane: ControlPlane, doctor: Doctor, server: HookServer
+) -> None:
+    with present(plane, policy(POOL, suspend=True)):
+        doctor.until("passed", "hook-calls", "policy-status")
+        # Its Pod stays Ready, as if a NetworkPolicy blocked Metacontroller.
+        server.kill()
+        try:
+            plane.api.patch("NodePool", POOL, {"metadata": {"annotations": {"at": "blocked"}}})
+            results = doctor.until("failed", "sync-errors")
+            status, _ = doctor.run()
+        finally:
+            server.start()
+    assert (status, results["policy-status"]["status"]) == (1, "passed")
+    assert "reported a SyncError" in results["hook-calls"]["message"]
