@@ -23,6 +23,7 @@ from noderotation.console import print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
+from noderotation.inputs.claim_names import claim_name_of
 
 _FAILURE_PAUSE_NOTE: Final = (
     "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
@@ -32,7 +33,9 @@ _FAILURE_PAUSE_NOTE: Final = (
 
 @click.command(name="abort")
 @one_pool_flags
-@click.option("--claim", metavar="NAME", help="Abort only the rotation of this NodeClaim.")
+@click.option(
+    "--claim", "--node", metavar="NAME", help="Abort only the rotation of this NodeClaim or Node."
+)
 @cluster_flags
 def command(*, pool: str, claim: str | None, access: Access, output: str) -> None:
     """Roll back the rotations in progress in the NodePool POOL.
@@ -41,6 +44,8 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     With the strategy MoveFirst, an abort also stops a move. Pods that have moved stay where they are.
     """
     with access.connect() as cluster:
+        if claim is not None:
+            claim = claim_name_of(cluster, claim)
         claims = _request_abort(cluster, pool, claim)
     lines = [_describe_abort(pool, each) for each in claims]
     returning = [each.name for each in claims if _is_going_back(each)]

@@ -41,6 +41,7 @@ from noderotation.flags.request import deadline_flag, parse_created_before, pars
 from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.flags.values import zone_flag
 from noderotation.inputs.access import Access
+from noderotation.inputs.claim_names import claim_name_of
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
 from noderotation.output import rollout, rollout_json
@@ -94,7 +95,7 @@ def _parse_wish(
     help="Select the nodes created before this time. Write now, an RFC 3339 time, or a date, which"
     " means 00:00.",
 )
-@click.option("--claim", metavar="NAME", help="Request the rotation of this NodeClaim only.")
+@click.option("--claim", "--node", metavar="NAME", help="Select only this NodeClaim or Node.")
 @deadline_flag
 @zone_flag(
     default="UTC", show_default=True, help="The time zone in which times are read and shown."
@@ -128,6 +129,8 @@ def command(
     selectors, by, zone = wish
     _check_combination(selectors, cancel=cancel, has_deadline=by is not None)
     with access.connect() as cluster:
+        if selectors.claim is not None:
+            selectors = replace(selectors, claim=claim_name_of(cluster, selectors.claim))
         if cancel:
             print_result(output, *_cancel(cluster, selectors, dry_run=dry_run))
             return
@@ -177,7 +180,7 @@ def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool
     if not (given or cancel or selectors.claim is not None):
         raise click.UsageError(
             "Select the nodes to rotate: add --image ID, --drifted or --created-before TIME. For every"
-            " node, add `--created-before now`."
+            " node, add `--created-before now`. For one node, write `noderotation rotate --node NAME`."
         )
 
 
