@@ -6,6 +6,7 @@ The command only removes annotations from the NodePool. The hook server sees the
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
@@ -15,6 +16,7 @@ import click
 from forecast.wording import local
 from hooks import names
 from hooks.cluster.admin import AdminClient
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodepool
@@ -24,10 +26,11 @@ from hooks.rotation.model.moves import Return
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Failures
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
-from noderotation.console import print_result
+from noderotation.console import print_note, print_result
 from noderotation.flags.pool_choice import one_pool_flags
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
@@ -62,6 +65,8 @@ class Resumption:
     """The moves that are still going back. The hook server records these again."""
     freeze: ParsedTime = None
     """The end of a user's pause that is in effect."""
+    suspended_by: str | None = None
+    """The name of the NodePool's RotationPolicy, if that is suspended."""
 
 
 @click.command(name="resume")
@@ -89,6 +94,9 @@ def command(
     new nodes or the Pods that moved there fail, if Karpenter marks every new node as Drifted, or if one
     of noderotation's annotations on the NodePool is invalid. With the strategy MoveFirst, the command also
     ends the waits after moves that went back.
+
+    The command does not end a pause, which another user may have set on purpose. To end a pause, run
+    `noderotation pause POOL --cancel`.
     """
     resumption = Resumption()
     with access.connect() as cluster:
@@ -106,6 +114,9 @@ def command(
         "causes": resumption.causes,
         "removedAnnotations": resumption.annotations,
         "skippedVerifications": resumption.skipped,
+        "paused": resumption.freeze is not None,
+        "pausedUntil": resumption.freeze if isinstance(resumption.freeze, datetime) else None,
+        "suspendedBy": resumption.suspended_by,
     }
     if resumption.returns:
         result["endedWaits"] = [
@@ -113,6 +124,9 @@ def command(
             for each in resumption.returns
         ]
     print_result(output, result, _describe(pool, resumption, dry_run=dry_run))
+    if output == "json":
+        for sentence in _describe_remaining_stops(pool, resumption):
+            print_note(sentence)
 
 
 def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> Resumption:
@@ -154,7 +168,23 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
         returns=returns,
         returning=returning,
         freeze=pool.freeze if pool.is_frozen(datetime.now(UTC)) else None,
+        suspended_by=_suspended_policy(cluster, pool),
     )
+
+
+def _suspended_policy(cluster: AdminClient, pool: Pool) -> str | None:
+    """Return the name of the NodePool's policy, if the policy is known to be suspended."""
+    # A resume must also work without the permission to list RotationPolicies.
+    with suppress(ClusterError):
+        policy = _policy_of(cluster, pool)
+        if policy is not None and policy.suspend:
+            return policy.name
+    return None
+
+
+def _policy_of(cluster: AdminClient, pool: Pool) -> Policy | None:
+    policies = tuple(map(parse_policy, cluster.list_policies()))
+    return resolve_governance(policies, pool.labels).policy
 
 
 def _is_in_progress(pool: Pool, entry: Return) -> bool:
@@ -169,8 +199,7 @@ def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
     """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
     if pool.failures is None:
         return None
-    policies = tuple(map(parse_policy, cluster.list_policies()))
-    policy = resolve_governance(policies, pool.labels).policy
+    policy = _policy_of(cluster, pool)
     # The hook server keeps the record while no valid policy applies, so the halt would return later.
     return pool.failures if policy is None else halt_of(pool, policy)
 
@@ -189,10 +218,26 @@ def _describe_returns(pool: str, resumption: Resumption, *, dry_run: bool) -> It
         )
 
 
+def _describe_remaining_stops(pool: str, resumption: Resumption) -> Iterator[str]:
+    """Yield a message for each thing that a user has set to stop rotations, and that ``resume`` keeps."""
+    if resumption.freeze is not None:
+        yield (
+            f"NodePool {pool} is still paused {describe_end(resumption.freeze)}, so no rotation starts."
+            " `resume` does not end a pause, which another user may have set on purpose. To end the"
+            f" pause, run `noderotation pause {pool} --cancel`."
+        )
+    if resumption.suspended_by is not None:
+        yield (
+            f"The RotationPolicy {resumption.suspended_by} is still suspended, so no rotation starts in"
+            f" NodePool {pool}. To end that, remove spec.suspend from the policy."
+        )
+
+
 def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
     lines = [f"NodePool {pool}: {cause}" for cause in resumption.causes]
     lines += _describe_returns(pool, resumption, dry_run=dry_run)
-    if not lines and resumption.freeze is None:
+    remaining_stops = list(_describe_remaining_stops(pool, resumption))
+    if not lines and not remaining_stops:
         unchanged = "" if resumption.annotations else ", so nothing was changed"
         lines.append(f"NodePool {pool} is not halted by a failure{unchanged}.")
     skip, remove = ("Would skip", "Would remove") if dry_run else ("Skipped", "Removed")
@@ -210,11 +255,7 @@ def _describe(pool: str, resumption: Resumption, *, dry_run: bool) -> str:
         lines.append(_RETURNS_NOTE)
     elif resumption.annotations:
         lines.append(_CANARY_NOTE)
-    if resumption.freeze is not None:
-        lines.append(
-            f"NodePool {pool} is still paused {describe_end(resumption.freeze)}. To end the pause, run"
-            f" `noderotation pause {pool} --cancel`."
-        )
-    elif not resumption.annotations:
+    lines += remaining_stops
+    if not remaining_stops and not resumption.annotations:
         lines.append(f"If no rotation starts, `noderotation status {pool}` shows why.")
     return "\n".join(lines)
