@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+import sys
+import threading
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from datetime import datetime, timedelta
-from typing import IO
+from typing import IO, Final
 
 import click
 from typing_extensions import override
 
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.wrapping import fit_lines, terminal_width
+
+_PROGRESS_LOCK: Final = threading.Lock()
+"""Held by whoever writes to the line of the terminal in which a progress message appears."""
 
 
 class InputError(click.ClickException):
@@ -34,9 +40,30 @@ def print_caveat(text: str) -> None:
     printed = set() if context is None else context.meta.setdefault(__name__, set())
     if text not in printed:
         printed.add(text)
-        # This erases a progress message. click leaves the codes out unless it writes to a terminal.
-        click.echo("\x1b[G\x1b[K", err=True, nl=False)
-        print_text(text, err=True)
+        with without_progress():
+            print_text(text, err=True)
+
+
+def print_status_line(text: str) -> None:
+    """Print exactly one line on standard error, however narrow the terminal is."""
+    with without_progress():
+        click.echo(printable(text), err=True)
+
+
+def print_progress(text: str) -> None:
+    """Print a progress message on standard error. In a terminal, it replaces the previous one."""
+    is_terminal = sys.stderr is not None and sys.stderr.isatty()
+    with _PROGRESS_LOCK:
+        click.echo(f"\r{text}" if is_terminal else text, err=True, nl=not is_terminal)
+
+
+@contextmanager
+def without_progress() -> Iterator[None]:
+    """Erase the progress message, and delay the next one until the ``with`` block has ended."""
+    with _PROGRESS_LOCK:
+        if sys.stderr is not None and sys.stderr.isatty():
+            click.echo("\x1b[G\x1b[K", err=True, nl=False)
+        yield
 
 
 def has_caveat() -> bool:
@@ -44,9 +71,20 @@ def has_caveat() -> bool:
     return bool(click.get_current_context().meta.get(__name__))
 
 
+def printable(text: str) -> str:
+    """Return the text with each unprintable character replaced by its escape sequence.
+
+    This stops text from the cluster from sending control codes to the terminal or starting a new line.
+    """
+    if text.isprintable():
+        return text
+    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
+
+
 def print_text(text: str, *, err: bool = False) -> None:
-    """Print text for a person to read, and wrap each line that is wider than the terminal."""
-    click.echo("\n".join(fit_lines(text.split("\n"), terminal_width(err=err))), err=err)
+    """Print text for a person to read. Escape control codes, and wrap each line that is too wide."""
+    lines = map(printable, text.split("\n"))
+    click.echo("\n".join(fit_lines(lines, terminal_width(err=err))), err=err)
 
 
 def print_note(text: str) -> None:

@@ -18,6 +18,7 @@ from hooks.cluster.bulk import patch_with_retries
 from hooks.cluster.connection import Connection, connect
 from hooks.cluster.credentials import find_access
 from hooks.cluster.errors import NotFound, NotServed
+from hooks.cluster.impersonation import NO_FLAGS, Identity, impersonated_user
 from hooks.cluster.patches import MAX_PATCH_ATTEMPTS, build_patch
 from hooks.cluster.resources import NODECLAIMS, NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
@@ -46,8 +47,11 @@ class AdminClient:
         kubeconfig: str | None = None,
         context: str | None = None,
         notify: Callable[[str], None] = lambda _: None,
+        identity: Identity = NO_FLAGS,
     ) -> None:
-        access = find_access(kubeconfig, context)
+        access = find_access(kubeconfig, context, identity=identity)
+        self.context = access.context
+        self.impersonated_user = impersonated_user(access.impersonation)
         self.name = access.name
         self.ca_file: str | None = access.configuration.ssl_ca_cert
         connection = connect(access)

@@ -11,6 +11,7 @@ most once a minute, and a kubeconfig's ``tokenFile`` only once.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,7 +24,7 @@ from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 
 from hooks.cluster.credential_plugin import CredentialPlugin, parse_plugin_config, plugin_for
 from hooks.cluster.errors import NotConfigured
-from hooks.cluster.impersonation import Headers, impersonation_headers
+from hooks.cluster.impersonation import NO_FLAGS, Headers, Identity, impersonation_headers
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
@@ -56,6 +57,8 @@ class ClusterAccess:
     impersonation: Headers = ()
     name: str = ""
     """The name of the cluster in the kubeconfig, if there is one."""
+    context: str = ""
+    """The name of the context in the kubeconfig, if there is one."""
     plugin: CredentialPlugin | None = None
 
 
@@ -87,6 +90,7 @@ def find_access(
     kubeconfig: str | None = None,
     context: str | None = None,
     *,
+    identity: Identity = NO_FLAGS,
     environ: Mapping[str, str] | None = None,
     service_account: Path = SERVICE_ACCOUNT,
 ) -> ClusterAccess:
@@ -100,8 +104,8 @@ def find_access(
     files = kubeconfig or env.get("KUBECONFIG") or _default_kubeconfig(env)
     try:
         if files or context:
-            return _from_kubeconfig(files or "~/.kube/config", context)
-        return _from_service_account(env, service_account)
+            return _from_kubeconfig(files or "~/.kube/config", context, identity)
+        return _from_service_account(env, service_account, identity)
     except NotConfigured:
         raise
     except Exception as error:
@@ -130,7 +134,9 @@ def _default_kubeconfig(env: Mapping[str, str]) -> str | None:
     return str(path) if path.is_file() else None
 
 
-def _from_service_account(env: Mapping[str, str], service_account: Path) -> ClusterAccess:
+def _from_service_account(
+    env: Mapping[str, str], service_account: Path, identity: Identity
+) -> ClusterAccess:
     configuration = Configuration()
     token = service_account / "token"
     _in_cluster_loader(
@@ -139,10 +145,12 @@ def _from_service_account(env: Mapping[str, str], service_account: Path) -> Clus
         try_refresh_token=False,
         environ=env,
     ).load_and_set(configuration)
-    return ClusterAccess(configuration, TokenFile(token))
+    return ClusterAccess(
+        configuration, TokenFile(token), impersonation_headers(identity.applied_to({}))
+    )
 
 
-def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
+def _from_kubeconfig(files: str, context: str | None, identity: Identity) -> ClusterAccess:
     merger = _kubeconfig_merger(files)
     merged = merger.config
     if merged is None:
@@ -159,12 +167,16 @@ def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
     if selected.get("user"):
         entry = merged["users"].get_with_name(selected["user"])
         user = _normalize(entry.safe_get("user") or {}, entry.path)
-    impersonation = impersonation_headers(user)
+    impersonation = impersonation_headers(identity.applied_to(user))
     # Without this field, the client library does not run the plugin itself.
     plugin_fields = user.pop("exec", None)
     configuration = Configuration()
     loader.load_and_set(configuration)
-    if "proxy-url" not in cluster:
+    configuration.host = _without_secrets(configuration.host)
+    if "proxy-url" in cluster:
+        # Version 35 of the client library ignores this field.
+        configuration.proxy = cluster["proxy-url"]
+    else:
         _skip_proxy_for_loopback(configuration)
     plugin = None
     if plugin_fields and _OWN_CREDENTIALS.isdisjoint(user) and not configuration.api_key:
@@ -173,8 +185,19 @@ def _from_kubeconfig(files: str, context: str | None) -> ClusterAccess:
         _log_in(plugin, configuration)
     authorization = plugin.authorization if plugin else _authorization_of(user, configuration)
     return ClusterAccess(
-        configuration, authorization, impersonation, name=str(selected["cluster"]), plugin=plugin
+        configuration,
+        authorization,
+        impersonation,
+        name=str(selected["cluster"]),
+        context=str(context),
+        plugin=plugin,
     )
+
+
+def _without_secrets(url: str) -> str:
+    """Return the URL without its user, password and query, so that messages and reports can show it."""
+    without_user = re.sub(r"^(\w+://)?[^/]*@", r"\1", url)
+    return re.split(r"[?#]", without_user)[0]
 
 
 def _log_in(plugin: CredentialPlugin, configuration: Configuration) -> None:

@@ -1,11 +1,14 @@
-"""Converts the ``as`` fields of a kubeconfig's user into the HTTP headers that kubectl sends."""
+"""Converts ``--as`` and the ``as`` fields of a kubeconfig's user into the headers that kubectl sends."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final, TypeAlias
 from urllib.parse import quote
+
+from hooks.cluster.errors import NotConfigured
 
 IMPERSONATE_USER: Final = "Impersonate-User"
 Headers: TypeAlias = tuple[tuple[str, str], ...]
@@ -13,8 +16,42 @@ Headers: TypeAlias = tuple[tuple[str, str], ...]
 
 _NAME_PUNCTUATION: Final = "!#$&'*+^`|"
 """The characters that ``quote`` would escape although the name of a header may contain them."""
-_UNSENDABLE: Final = re.compile(r"[\x00-\x1f\x7f]|^ | $")
+_UNSENDABLE: Final = re.compile(r"[\x00-\x1f\x7f]|^ | $|[\ud800-\udfff]")
 """HTTP strips the spaces around a value, so a blank name would impersonate nobody."""
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """The values of the flags ``--as`` and ``--as-group``."""
+
+    user: str | None = None
+    groups: tuple[str, ...] = ()
+
+    def applied_to(self, user: Mapping[str, object]) -> Mapping[str, object]:
+        """Return the fields of a kubeconfig's user. As with kubectl, a flag replaces only its own field."""
+        fields = dict(user)
+        if self.user:
+            fields["as"] = self.user
+        if self.groups:
+            fields["as-groups"] = list(self.groups)
+        if self.groups and "as" not in fields:
+            raise NotConfigured(
+                f"--as-group {self.groups[0]!r} needs a user to impersonate. Add --as USER"
+            )
+        return fields
+
+
+NO_FLAGS: Final = Identity()
+
+
+def is_sendable(name: str) -> bool:
+    """Return whether the name of a user or a group reaches the API server unchanged."""
+    return not _UNSENDABLE.search(name)
+
+
+def impersonated_user(headers: Headers) -> str:
+    """Return the name of the user whom the headers impersonate, or "" if there is none."""
+    return dict(headers).get(IMPERSONATE_USER, "").encode("latin-1").decode()
 
 
 def impersonation_headers(user: Mapping[str, object]) -> Headers:
@@ -46,7 +83,7 @@ def _repeated(header: str, field: str, values: object) -> Headers:
 
 
 def _value(field: str, value: object) -> str:
-    if not isinstance(value, str) or _UNSENDABLE.search(value):
+    if not isinstance(value, str) or not is_sendable(value):
         raise _invalid(field, value, "a string without control characters or surrounding spaces")
     # The API server reads UTF-8, and Python sends each character as one Latin-1 byte.
     return value.encode().decode("latin-1")

@@ -127,9 +127,9 @@ def _as_text(result: Result) -> str:
     lines = [f"{_LABELS[outcome.status]:<{_WIDTH}}{name}: {outcome.message}"]
     for label, text in (("Response", outcome.refusal), ("To do", outcome.fix)):
         if text:
-            # The text can come from the cluster, so keep control characters away from the terminal.
-            printable = "".join(one if one.isprintable() else " " for one in text)
-            lines.append(f"{'':<{_WIDTH}}{label}: {printable}")
+            # The text can come from the cluster, and can have several lines.
+            one_line = " ".join(text.split())
+            lines.append(f"{'':<{_WIDTH}}{label}: {one_line}")
     return "\n".join(lines)
 
 

@@ -12,7 +12,7 @@ import importlib.util
 import io
 import os
 import sys
-from contextlib import ExitStack, redirect_stdout
+from contextlib import ExitStack, redirect_stdout, suppress
 from pathlib import Path
 from types import MappingProxyType
 from typing import Final
@@ -20,7 +20,8 @@ from typing import Final
 import click
 from typing_extensions import override
 
-from noderotation.wrapping import fit_lines, terminal_width
+from noderotation.console import InputError, print_text
+from noderotation.flags.connection import connection_flags
 
 COMMANDS: Final = MappingProxyType(
     {
@@ -40,6 +41,7 @@ COMMANDS: Final = MappingProxyType(
         "abort": "Roll back a rotation before the old node is drained.",
         "resume": "Restart rotations that noderotation halted after a failure.",
         "sweep": "Remove noderotation's annotations and Pods when you uninstall.",
+        "version": "Print the version of this command.",
     }
 )
 """The name and summary of each subcommand, in the order in which the help lists them."""
@@ -48,6 +50,10 @@ _INSTEAD: Final = {
     "resume --all-pools": "To end a pause, run `noderotation pause --all-pools --cancel`.",
 }
 """What to write in place of an option that users expect a subcommand to have."""
+_OUT_OF_MEMORY: Final = (
+    "The command ran out of memory, so it has no result. Give it more memory, or less input, such as a"
+    " dump of fewer NodePools."
+)
 
 
 class Commands(click.Group):
@@ -73,17 +79,25 @@ class Commands(click.Group):
     @override
     def invoke(self, ctx: click.Context) -> object:
         try:
-            return super().invoke(ctx)
+            return self._invoke_within_memory(ctx)
         except click.ClickException as error:
             if isinstance(error, click.NoSuchOption):
                 tried = f"{ctx.invoked_subcommand} {error.option_name}"
                 if tried in _INSTEAD:
                     error = click.UsageError(f"There is no `{tried}`. {_INSTEAD[tried]}", error.ctx)
-            # click would print the error without wrapping it.
+            # click would print the error without wrapping it, and with its control codes.
             error.show(shown := io.StringIO())
-            for line in fit_lines(shown.getvalue().splitlines(), terminal_width(err=True)):
-                click.echo(line, err=True)
+            # An error that prints itself leaves nothing to print.
+            if shown.getvalue():
+                print_text(shown.getvalue().removesuffix("\n"), err=True)
             ctx.exit(error.exit_code)
+
+    def _invoke_within_memory(self, ctx: click.Context) -> object:
+        # The traceback refers to everything that the command has built. It must be gone before there is
+        # memory for a message.
+        with suppress(MemoryError):
+            return super().invoke(ctx)
+        raise InputError(_OUT_OF_MEMORY)
 
     @override
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -95,13 +109,21 @@ class Commands(click.Group):
     name="noderotation", cls=Commands, context_settings={"help_option_names": ["-h", "--help"]}
 )
 @click.version_option(package_name="noderotation", message="%(prog)s %(version)s")
-def group() -> None:
+@connection_flags
+@click.pass_context
+def group(ctx: click.Context, /, **connection: object) -> None:
     """Rotate the nodes of Karpenter NodePools during maintenance windows.
 
     The exit status is 0 on success, even with warnings. It is 1 if the command finds a problem, such as a
     setting that blocks rotations or a node that will expire, or if a request to the cluster fails. It is 2
-    if the arguments or an input file are invalid.
+    if the arguments or an input file are invalid, or if the command runs out of memory.
     """
+    # The other commands read these flags from click's context, or use no cluster.
+    if ctx.invoked_subcommand == "serve" and any(connection.values()):
+        ctx.fail(
+            "`serve` does not take --kubeconfig, --context, --as or --as-group. Set $KUBECONFIG to a"
+            " file whose current context is the cluster to serve."
+        )
 
 
 def main() -> None:

@@ -17,7 +17,7 @@ from forecast.model.event_queue import ProgressCallback
 from forecast.model.simulated_node import Assumptions
 from forecast.report import Report, build_report
 from forecast.selection import SelectionError, narrow, select
-from noderotation.console import print_result, print_text, to_json
+from noderotation.console import print_progress, print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
@@ -147,14 +147,14 @@ def _progress_reporter() -> Iterator[ProgressCallback]:
         nonlocal doing
         doing = f"Simulating rotations: {fraction:.0%}"
 
-    def print_progress() -> None:
+    def report_progress() -> None:
         # The loop waits before it prints, so a short run shows no progress message.
         while not finished.wait(_PROGRESS_INTERVALS[is_terminal]):
-            click.echo(f"\r{doing}" if is_terminal else doing, err=True, nl=not is_terminal)
+            print_progress(doing)
         if is_terminal:
             click.echo("\r\x1b[K", err=True, nl=False)
 
-    thread = threading.Thread(target=print_progress)
+    thread = threading.Thread(target=report_progress)
     thread.start()
     try:
         yield advance

@@ -11,7 +11,7 @@ import click
 from hooks import names
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.sweep import is_controller_installed, sweep_graceful_drain
-from noderotation.console import print_result
+from noderotation.console import print_result, print_text
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 
@@ -54,7 +54,7 @@ def command(
     controller = names.DRAIN_CONTROLLER if only_graceful_drain else names.DECORATOR_CONTROLLER
     with access.connect() as cluster:
         if dry_run and is_controller_installed(cluster.connection, controller):
-            click.echo(
+            print_text(
                 f"DecoratorController {controller} still exists. Delete it before "
                 "you run sweep without --dry-run.",
                 err=True,
@@ -67,7 +67,7 @@ def command(
     lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
     print_result(output, {"removed": removed}, "\n".join(lines) or "There is nothing to remove.")
     for failure in result.failures:
-        click.echo(f"{_object_name(failure)}: {failure.error}", err=True)
+        print_text(f"{_object_name(failure)}: {failure.error}", err=True)
     if result.failures:
         raise click.exceptions.Exit(1)
 

@@ -23,7 +23,7 @@ from hooks.rotation.policy.windows import (
     window_figures,
 )
 from hooks.rotation.policy.zones import load_zone
-from noderotation.console import print_note, print_result
+from noderotation.console import print_note, print_result, print_text, printable
 from noderotation.flags.shared import input_flags
 from noderotation.flags.values import duration_flag
 from noderotation.inputs.check_inputs import read_inputs
@@ -57,7 +57,7 @@ def command(*, source: Source, ahead: timedelta | None, output: str) -> None:
     broken = [policy for policy in policies if isinstance(policy, InvalidPolicy)]
     for policy in broken:
         for problem in policy.problems:
-            click.echo(f"Policy {policy.name} is invalid: {problem.message}", err=True)
+            print_text(f"Policy {policy.name} is invalid: {problem.message}", err=True)
     if broken:
         raise click.exceptions.Exit(1)
 
@@ -114,7 +114,8 @@ def _format_policy(policy: Policy, now: datetime, ahead: timedelta) -> str:
         _format_occurrence(policy, occurrence)
         for occurrence in _upcoming_occurrences(policy, now, ahead)
     ]
-    return "\n".join(lines)
+    # An exclusion's reason can contain a line break.
+    return "\n".join(map(printable, lines))
 
 
 def _format_state(policy: Policy, now: datetime) -> str:

@@ -115,7 +115,8 @@ def _impersonate(installation: Installation, user: str) -> str:
     if seen != user:
         raise CannotCheck(
             f"The dry run must be sent as {user}, but you cannot impersonate that ServiceAccount.",
-            "Run the command as a user who has the permission to impersonate it.",
+            "Run the command as a user who has the permission to impersonate it. Impersonation cannot "
+            "be nested, so --as does not give you that permission.",
             _quote(result.error) if result.error else f"The API server saw the user {seen}.",
         )
     return user

@@ -14,10 +14,10 @@ import click
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.simulated_node import Assumptions
 from hooks.rotation.model.durations import format_human_duration
+from noderotation.flags.connection import connection_flags
 from noderotation.flags.shared import (
     Callback,
     combined,
-    connection_flags,
     file_arguments,
     file_flags,
     grouped,

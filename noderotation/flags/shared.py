@@ -10,6 +10,7 @@ from typing import Final, TypeAlias
 import click
 from typing_extensions import override
 
+from noderotation.flags.connection import connection_flags
 from noderotation.inputs.access import Access
 from noderotation.inputs.source import Source
 from noderotation.inputs.times import note_missing_zone
@@ -101,12 +102,8 @@ file_flags: Final = combined(
 )
 """The command receives these flags, with ``file_arguments`` and ``connection_flags``, as ``source``."""
 file_arguments: Final = click.argument("more", nargs=-1, metavar="[FILE]...")
-connection_flags: Final = combined(
-    click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file to use."),
-    click.option("--context", metavar="NAME", help="The kubeconfig context to use."),
-)
-_text_or_json: Final = output_flag("text", "json", description="Print text, or JSON for scripts.")
+text_or_json: Final = output_flag("text", "json", description="Print text, or JSON for scripts.")
 source_flags: Final = combined(file_flags, file_arguments, connection_flags)
-input_flags: Final = combined(source_flags, _text_or_json)
-cluster_flags: Final = combined(connection_flags, grouped("access", Access), _text_or_json)
+input_flags: Final = combined(source_flags, text_or_json)
+cluster_flags: Final = combined(connection_flags, grouped("access", Access), text_or_json)
 """The flags of a command that always uses a cluster, which receives them as ``access`` and ``output``."""

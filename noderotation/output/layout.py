@@ -11,22 +11,13 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple, TypeAlias
 
 from forecast.wording import counted, short_node_name
+from noderotation.console import printable as printable  # noqa: PLC0414 - part of this module's interface
 from noderotation.wrapping import STANDARD_WIDTH, terminal_width, width_of, wrap
 
 SCREEN_HEIGHT: Final = 23
 """The lines that an answer may take, which leaves one line of a small terminal for the prompt."""
 _MAX_WIDTH: Final = 100
 """Longer lines of prose are hard to read, even in a wide terminal."""
-
-
-def printable(text: str) -> str:
-    """Return the text with each unprintable character replaced by its escape sequence.
-
-    This stops text from the cluster from sending control codes to the terminal or starting a new line.
-    """
-    if text.isprintable():
-        return text
-    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
 
 def table_lines(

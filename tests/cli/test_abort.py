@@ -12,6 +12,7 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, moving
+from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Seen, StandIn
 from tests.cluster.things import CLAIMS, POOLS, claim, ours, pool
 
@@ -29,7 +30,7 @@ def _world(server: StandIn) -> None:
 
 def test_a_surge_is_aborted(server: StandIn, run: Run) -> None:
     done = run("abort", "api")
-    assert (done.exit_code, done.stderr) == (0, "")
+    assert (done.exit_code, after_context(done.stderr)) == (0, "")
     assert done.stdout == (
         "The rotation of NodeClaim api-1 in NodePool api will be rolled back.\n"
         "An abort counts as a failed rotation, so the NodePool starts no new rotation until "
@@ -79,7 +80,7 @@ def refused(server: StandIn, run: Run, pool_name: str = "api") -> str:
     done = run("abort", pool_name)
     assert (done.exit_code, done.stdout) == (1, "")
     assert server.writes() == []
-    return done.stderr
+    return after_context(done.stderr)
 
 
 def test_nothing_is_in_flight(server: StandIn, run: Run) -> None:
@@ -125,7 +126,7 @@ def test_the_delete_was_faster(server: StandIn, run: Run) -> None:
 
     server.rules.append(delete)
     done = run("abort", "api")
-    assert (done.exit_code, done.stdout, done.stderr) == (
+    assert (done.exit_code, done.stdout, after_context(done.stderr)) == (
         1,
         "",
         "Error: The abort came too late, because NodeClaim api-1 is already being deleted.\n",
@@ -175,3 +176,9 @@ def test_of_several_lanes_one_is_aborted_or_all_that_can_be(
     done = run("abort", "api", *flags)
     assert (done.exit_code, said in done.output) == (0 if asked else 1, True)
     assert annotations_of(server, POOL) == ANCHOR | lanes | asked
+
+
+@pytest.mark.parametrize("flag", ["--claim", "--node"])
+def test_the_name_of_a_node_stands_for_its_nodeclaim(server: StandIn, run: Run, flag: str) -> None:
+    assert run("abort", "api", flag, "node-of-api-1").exit_code == 0
+    assert annotations_of(server, POOL)["noderotation.io/abort"] == "api-1"

@@ -33,8 +33,9 @@ def test_a_cluster_that_does_not_answer(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setenv("KUBECONFIG", kubeconfig(tmp_path, "http://127.0.0.1:1", {}))
     done = run()
     assert (done.exit_code, done.stdout) == (1, "")
-    assert done.stderr.startswith("Error: cannot reach the API server at http://127.0.0.1:1: ")
-    assert done.stderr.count("\n") == 1
+    context, error = done.stderr.splitlines()
+    assert context == "Using context test (http://127.0.0.1:1)"
+    assert error.startswith("Error: cannot reach the API server at http://127.0.0.1:1: ")
 
 
 def test_no_cluster_at_all(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

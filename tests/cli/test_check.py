@@ -11,6 +11,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from noderotation.commands.check import command
+from tests.cluster.kubeconfigs import after_context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
@@ -492,8 +493,10 @@ def test_an_unreachable_cluster(tmp_path: Path) -> None:
     config.write_text(KUBECONFIG)
     result = run("--kubeconfig", str(config))
     assert (result.exit_code, result.stdout) == (1, "")
-    assert result.stderr.startswith("Error: cannot reach the API server at http://127.0.0.1:9")
-    assert result.stderr.count("\n") == 1
+    assert after_context(result.stderr).startswith(
+        "Error: cannot reach the API server at http://127.0.0.1:9"
+    )
+    assert after_context(result.stderr).count("\n") == 1
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import io
+import json
 import subprocess
 import sys
 from importlib.metadata import version
@@ -111,3 +112,22 @@ def test_an_output_that_is_closed_hears_nothing(monkeypatch: pytest.MonkeyPatch)
 def test_the_docs_have_a_heading_for_each_subcommand() -> None:
     page = PAGES[Path("docs/commands.md")]
     assert [name for name in COMMANDS if f"\n## `{name}`\n" not in page] == []
+
+
+def test_version_is_also_a_command_and_needs_no_cluster() -> None:
+    words = ["--kubeconfig", "/nowhere", "version"]
+    assert CliRunner().invoke(group, words).output == CliRunner().invoke(group, "--version").output
+    as_json = CliRunner().invoke(group, [*words, "-o", "json"]).output
+    assert json.loads(as_json) == {"version": version("noderotation")}
+
+
+@pytest.mark.parametrize("name", ["check", "plan", "history"])
+def test_running_out_of_memory_is_no_finding(tmp_path: Path, name: str) -> None:
+    dump = tmp_path / "dump.json"
+    # Each {} becomes a dictionary of 64 bytes.
+    dump.write_text('{"kind": "List", "items": [{"data": [' + "{}," * 8_000_000 + "{}]}]}")
+    program = Path(sys.executable).with_name("noderotation")
+    limited = ["/bin/sh", "-c", 'ulimit -d 300000; exec "$@"', "sh", str(program), name, str(dump)]
+    done = subprocess.run(limited, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert done.stderr.splitlines()[-1].startswith("Error: The command ran out of memory")

@@ -10,6 +10,7 @@ import pytest
 from hooks import names
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding
+from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Seen, StandIn
 from tests.cluster.things import POOLS, pool
 from tests.forecast import dumps
@@ -169,7 +170,7 @@ def test_a_failed_dry_run_claims_no_change_and_fits_the_terminal(
     server.rules.append(forbidding("GET", f"{POOLS}/batch"))
     result = run("pause", "--all-pools", "--for", "2h", "--dry-run")
     assert (result.exit_code, "changed" in result.stderr) == (1, False)
-    assert len(result.stderr.splitlines()[0]) <= 40
+    assert len(after_context(result.stderr).splitlines()[0]) <= 40
 
 
 def test_the_effects_name_their_nodepools(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, W
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding, moving
+from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Seen, StandIn
 from tests.cluster.things import POOLS, ours, pool
 
@@ -76,7 +77,7 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
 ) -> None:
     annotations_of(server, POOL).update(FAILED | WATCHED | PENDING | COOLING_DOWN | PROBING)
     done = run("resume", "api")
-    assert (done.exit_code, done.stderr) == (0, "")
+    assert (done.exit_code, after_context(done.stderr)) == (0, "")
     assert done.stdout.splitlines() == [
         f"NodePool api: {CAUSE}",
         "Skipped the verification of the rotation of NodeClaim api-2.",
@@ -114,6 +115,9 @@ def test_a_dry_run_reports_the_same_annotations_and_changes_nothing(
         "halted": True,
         "causes": [CAUSE],
         "removedAnnotations": [LANE_2, names.VERIFICATION_FAILED],
+        "paused": False,
+        "pausedUntil": None,
+        "suspendedBy": None,
         "skippedVerifications": ["api-2"],
     }
     assert json.loads(run("resume", "api", "--output", "json").stdout) == dry | {"dryRun": False}
@@ -199,7 +203,7 @@ def test_a_refused_patch_is_an_error_and_reports_no_success(server: StandIn, run
 
 def test_an_unknown_nodepool_is_an_error(run: Run) -> None:
     done = run("resume", "nope")
-    assert (done.exit_code, done.stdout, done.stderr) == (
+    assert (done.exit_code, done.stdout, after_context(done.stderr)) == (
         1,
         "",
         (
@@ -241,3 +245,23 @@ def test_a_return_in_progress_keeps_its_record(server: StandIn, run: Run) -> Non
     annotations_of(server, POOL).update(RETURNED | lane)
     assert "api-6 is still going back" in run("resume", "api").stdout
     assert server.writes() == []
+
+
+@pytest.mark.parametrize("halt", [{}, FAILED])
+def test_a_pause_is_kept_and_reported_in_every_format(
+    server: StandIn, run: Run, halt: dict[str, str]
+) -> None:
+    until = "2999-01-01T00:00:00Z"
+    annotations_of(server, POOL).update(halt | ours(freeze=until))
+    assert "so no rotation starts" in run("resume", "api", "--dry-run").stdout.splitlines()[-1]
+    done = run("resume", "api", "-o", "json")
+    result = json.loads(done.stdout)
+    assert (done.exit_code, result["paused"], result["pausedUntil"]) == (0, True, until)
+    assert "`noderotation pause api --cancel`" in done.stderr
+    assert annotations_of(server, POOL)[names.FREEZE] == until
+
+
+def test_a_suspended_policy_is_reported(server: StandIn, run: Run) -> None:
+    server.objects[f"{POLICIES}/weekly"]["spec"]["suspend"] = True
+    assert "RotationPolicy weekly is still suspended" in run("resume", "api").stdout
+    assert json.loads(run("resume", "api", "-o", "json").stdout)["suspendedBy"] == "weekly"

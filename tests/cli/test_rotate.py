@@ -9,6 +9,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding
+from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import CLAIMS, NODES, POOLS, Json, claim, node, ours, pool
 
@@ -46,7 +47,7 @@ def _world(server: StandIn) -> None:
 
 def test_a_pool(server: StandIn, run: Run) -> None:
     done = run("rotate", "api", "--created-before", BEFORE)
-    assert (done.exit_code, done.stderr) == (0, "")
+    assert (done.exit_code, after_context(done.stderr)) == (0, "")
     assert _flat(done.stdout).startswith(
         f"Requested the rotation of 2 nodes created before {BEFORE} in NodePool api, not counting"
         " 1 node that Karpenter is already draining."
@@ -124,7 +125,7 @@ def test_a_claim_without_a_pool(server: StandIn, run: Run) -> None:
 
 def test_a_claim_that_is_being_deleted(server: StandIn, run: Run) -> None:
     done = run("rotate", "--claim", "api-4")
-    assert (done.exit_code, done.stderr) == (
+    assert (done.exit_code, after_context(done.stderr)) == (
         1,
         "Error: NodeClaim api-4 is already being deleted, so it cannot be rotated.\n",
     )
@@ -172,13 +173,13 @@ def test_what_does_not_exist(run: Run, words: list[str], kind: str) -> None:
         f"Run 'kubectl get {kind}' to list the valid names.\n"
     )
     done = run("rotate", *words)
-    assert (done.exit_code, done.stdout, done.stderr) == (1, "", says)
+    assert (done.exit_code, done.stdout, after_context(done.stderr)) == (1, "", says)
 
 
 def test_a_missing_right_is_said(server: StandIn, run: Run) -> None:
     server.rules.append(forbidding("PATCH", POOL))
     done = run("rotate", "api", "--created-before", BEFORE)
-    assert (done.exit_code, done.stderr) == (
+    assert (done.exit_code, after_context(done.stderr)) == (
         1,
         "Error: the API server refused the request (403): no\n",
     )
@@ -268,7 +269,7 @@ def test_a_busy_api_server_causes_a_note_on_standard_error(server: StandIn, run:
     server.rules.append(lambda _: busy if len(server.seen) % 2 else None)
     done = run("rotate", "--claim", "api-1", "--output", "json")
     assert json.loads(done.stdout)["doneBy"] is not None
-    assert set(done.stderr.splitlines()) == {
+    assert set(after_context(done.stderr).splitlines()) == {
         "note: The API server is busy (HTTP 429). Trying again in 0s (retry 1 of 5)."
     }
 
@@ -359,7 +360,7 @@ def test_a_failure_halfway_names_the_changed_pools(fleet: StandIn, run: Run) -> 
     fleet.rules.clear()
     fleet.seen.clear()
     fleet.put(CLAIMS, _imaged("api-9", "old", created=datetime.now(UTC).strftime("%FT%TZ")))
-    advised = done.stderr.split("`")[1].split()
+    advised = after_context(done.stderr).split("`")[1].split()
     assert run("rotate", "--all-pools", "--drifted", *advised).exit_code == 0
     assert fleet.writes() == [("PATCH", f"{CLAIMS}/db-2"), ("PATCH", f"{CLAIMS}/web-1")]
 
@@ -417,3 +418,22 @@ def test_a_pool_is_cancelled_without_permission_for_nodeclaims(
 def test_a_late_node_fails_only_a_dry_run(run: Run) -> None:
     words = ("rotate", "db", "--drifted", "--by", "1m")
     assert (run(*words, "--dry-run").exit_code, run(*words).exit_code) == (1, 0)
+
+
+@pytest.mark.parametrize("words", ["--claim ip-1.ec2.internal", "--claim ip-1", "--node api-1"])
+def test_the_name_of_a_node_stands_for_its_nodeclaim(server: StandIn, run: Run, words: str) -> None:
+    server.objects[CLAIM]["status"]["nodeName"] = "ip-1.ec2.internal"
+    # The name of a NodeClaim wins over the same name of another Node.
+    server.objects[f"{CLAIMS}/api-2"]["status"]["nodeName"] = "api-1"
+    assert run("rotate", *words.split()).stdout.startswith(REQUESTED)
+    assert annotations_of(server, CLAIM) == ours(due="true")
+    assert run("rotate", *words.split(), "--cancel").exit_code == 0
+    assert annotations_of(server, CLAIM) == {}
+
+
+def test_a_name_that_fits_two_nodes_is_refused(server: StandIn, run: Run) -> None:
+    server.objects[CLAIM]["status"]["nodeName"] = "ip-1.a"
+    server.objects[f"{CLAIMS}/api-2"]["status"]["nodeName"] = "ip-1.b"
+    done = run("rotate", "--claim", "ip-1")
+    assert (done.exit_code, server.writes()) == (2, [])
+    assert "NodeClaims api-1, api-2" in done.stderr

@@ -8,6 +8,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding
+from tests.cluster.kubeconfigs import after_context
 from tests.cluster.standin import Rule, StandIn
 from tests.cluster.things import (
     CONTROLLERS,
@@ -84,7 +85,7 @@ TRACKING = (
 def test_it_removes_and_tells(installed: StandIn, run: Run) -> None:
     spec = installed.objects[f"{deployments_of('shop')}/web"]["spec"]
     done = run("sweep")
-    assert (done.exit_code, done.stderr) == (0, "")
+    assert (done.exit_code, after_context(done.stderr)) == (0, "")
     assert done.stdout.splitlines() == [
         "NodePool api: noderotation.io/active-rotation removed",
         "Pod node-rotation-system/noderotation-surge-old-1: removed",
@@ -129,7 +130,7 @@ def test_it_refuses_while_the_controller_exists(installed: StandIn, run: Run) ->
     installed.put(CONTROLLERS, {"metadata": {"name": "node-rotation"}})
     done = run("sweep")
     assert (done.exit_code, done.stdout) == (1, "")
-    assert done.stderr == (
+    assert after_context(done.stderr) == (
         "Error: DecoratorController node-rotation still exists and would undo the sweep. Delete "
         "the DecoratorController first: kubectl delete decoratorcontroller node-rotation\n"
     )
@@ -156,7 +157,7 @@ def test_what_could_not_be_removed_is_said(installed: StandIn, run: Run) -> None
     done = run("sweep", "--output", "json")
     assert done.exit_code == 1
     assert json.loads(done.stdout) == {"removed": [*REMOVED[:2], REMOVED[3]]}
-    assert done.stderr == "Node old: the API server refused the request (403): no\n"
+    assert after_context(done.stderr) == "Node old: the API server refused the request (403): no\n"
 
 
 @pytest.mark.parametrize(
@@ -173,7 +174,7 @@ def test_deployments_that_could_not_be_swept_are_said(
     done = run("sweep", "--output", "json")
     assert done.exit_code == 1
     assert json.loads(done.stdout) == {"removed": REMOVED[:3]}
-    assert done.stderr == f"{told}: the API server refused the request (403): no\n"
+    assert after_context(done.stderr) == f"{told}: the API server refused the request (403): no\n"
 
 
 def test_the_help_says_what_becomes_of_a_rollout_under_way(run: Run) -> None:
@@ -196,5 +197,7 @@ def test_an_unreachable_cluster_is_one_clear_line(server: StandIn, run: Run) -> 
     server.stop()
     done = run("sweep")
     assert (done.exit_code, done.stdout) == (1, "")
-    assert done.stderr.startswith("Error: cannot reach the API server at http://127.0.0.1:")
-    assert done.stderr.count("\n") == 1
+    assert after_context(done.stderr).startswith(
+        "Error: cannot reach the API server at http://127.0.0.1:"
+    )
+    assert after_context(done.stderr).count("\n") == 1

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -29,3 +30,8 @@ def kubeconfig(
     path = folder / name
     path.write_text(yaml.safe_dump(content), encoding="utf-8")
     return str(path)
+
+
+def after_context(output: str) -> str:
+    """Return what a command printed, apart from the line in which it names the kubeconfig context."""
+    return re.sub(r"(?m)^Using context \S+ \(\S+\)\n", "", output, count=1)

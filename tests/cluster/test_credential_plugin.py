@@ -89,6 +89,15 @@ def test_the_user_can_answer_a_prompt_while_the_output_is_redirected(
     assert json.loads((tmp_path / "info").read_text())["spec"] == {"interactive": mode != "Never"}
 
 
+def test_a_progress_message_does_not_overwrite_a_prompt(server: StandIn, tmp_path: Path) -> None:
+    user = plugin(tmp_path, f"printf 'Code: ' >&2; sleep 3; echo ok >&2\n{prints('t')}")
+    config = kubeconfig(tmp_path, server.url, user)
+    command = [str(Path(sys.executable).with_name("noderotation")), "plan", "--kubeconfig", config]
+    with terminal() as (screen, program):
+        subprocess.run(command, stdin=program, stdout=program, stderr=program, check=False)
+        assert b"Code: ok" in os.read(screen, 65536)
+
+
 def test_a_plugin_that_needs_a_terminal_is_not_run_without_one(tmp_path: Path) -> None:
     user = plugin(tmp_path, prints("t"), interactiveMode="Always")
     done = windows(kubeconfig(tmp_path, URL, user), subprocess.DEVNULL, subprocess.PIPE)

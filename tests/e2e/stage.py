@@ -22,6 +22,7 @@ from typing import Self
 
 from simulator.verdict.history import Change
 from simulator.verdict.queries import POOL_LABEL, SURGE_FOR
+from tests.cluster.kubeconfigs import after_context
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.front import EVERYBODY
@@ -55,7 +56,7 @@ def run_command(plane: ControlPlane, *arguments: str) -> Ran:
         check=False,
         timeout=60,
     )
-    return Ran(done.returncode, done.stdout)
+    return Ran(done.returncode, after_context(done.stdout))
 
 
 class HookServer:

@@ -10,6 +10,7 @@ import yaml
 
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import Refused
+from hooks.cluster.impersonation import Identity
 from tests.cluster.test_impersonation import FIELDS
 from tests.e2e.control_plane import ControlPlane
 
@@ -30,3 +31,21 @@ def test_the_api_server_sees_the_same_user_as_with_kubectl(
         assert seen["status"] == expected["status"]
         with pytest.raises(Refused, match=f'User "{FIELDS["as"]}" cannot list'):
             client.list_nodepools()
+
+
+@pytest.mark.parametrize("fields", [{}, FIELDS])
+@pytest.mark.parametrize("groups", [(), ("ops", "dev")])
+def test_the_flags_combine_with_the_kubeconfig_as_with_kubectl(
+    plane: ControlPlane, tmp_path: Path, fields: dict[str, object], groups: tuple[str, ...]
+) -> None:
+    config = yaml.safe_load(plane.kubeconfig.read_text())
+    config["users"][0]["user"] |= fields
+    path = tmp_path / "config"
+    path.write_text(yaml.safe_dump(config))
+    flags = [f"--kubeconfig={path}", "--as=joe", *(f"--as-group={group}" for group in groups)]
+    expected = json.loads(plane.api.kubectl("auth", "whoami", *flags, "-o=json"))
+
+    review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+    with AdminClient(str(path), identity=Identity("joe", groups)) as client:
+        seen = client.connection.create("/apis/authentication.k8s.io/v1/selfsubjectreviews", review)
+    assert seen["status"] == expected["status"]

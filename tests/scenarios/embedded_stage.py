@@ -25,6 +25,7 @@ from simulator.cluster.controller import Pace
 from simulator.cluster.embedded import EmbeddedCluster
 from simulator.recording import changes_of
 from simulator.verdict.history import Change
+from tests.cluster.kubeconfigs import after_context
 from tests.scenarios.embedded_api import StoreApi
 from tests.scenarios.embedded_hooks import STARTING, TOKEN, EmbeddedHooks
 from tests.scenarios.embedded_machines import PACE, instance_types
@@ -188,7 +189,7 @@ class EmbeddedStage:
             file = Path(folder) / "kubeconfig"
             file.write_text(_kubeconfig(self._api_server.url))
             done = CliRunner().invoke(group, [*arguments, f"--kubeconfig={file}"])
-        return Ran(done.exit_code, done.output)
+        return Ran(done.exit_code, after_context(done.output))
 
     def _install_before_hooks(self) -> None:
         data = {"token": base64.b64encode(TOKEN.encode()).decode()}
