@@ -49,6 +49,16 @@ test-rest: $(VENV)/.wheel ## like `make test`, but skip the tests that `make cov
 	@$(TESTS) $(QUICK) $(ARGS) \
 		--deselect=$(CALLS) $(addprefix --ignore=,$(OF_ROTATION) $(OF_DRAIN))
 
+.PHONY: test-lowest
+LOWEST := $(VENV)/lowest
+# These tests cover the code that calls the dependencies.
+OF_DEPENDENCIES := tests/app tests/cluster tests/protocol tests/telemetry tests/cli/test_main.py \
+	tests/server/test_gunicorn.py tests/cli/test_access.py tests/cli/test_shared_flags.py tests/cli/test_documents.py
+test-lowest: $(VENV)/.wheel $(LOWEST)/.pins ## run a part of `make test` with the lowest allowed versions of the dependencies
+	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-index \
+		--force-reinstall dist/*.whl
+	$(LOWEST)/bin/python -P -m pytest $(QUICK) $(or $(ARGS),$(OF_DEPENDENCIES))
+
 check: $(VENV)/.pins ## check code style, formatting, types and import layers
 	$(RUN) ruff check .
 	$(RUN) ruff format --check .
@@ -168,7 +178,10 @@ picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
 .PHONY: cli image push shipped version
 cli: ## install only the noderotation command, as build/cli/bin/noderotation
 	rm -rf build/cli
-	PYTHON=$(PYTHON) release/install build/cli
+	PYTHON=$(PYTHON) release/install build/cli/venv
+# Users put build/cli/bin first on their PATH, where the virtual environment's python3 would hide their own.
+	mkdir build/cli/bin
+	ln -s ../venv/bin/noderotation ../venv/bin/kubectl-noderotation build/cli/bin
 
 image: ## build the image and its SBOM (docs/image.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
 	release/image build $(ARGS)
@@ -189,6 +202,7 @@ lock: ## pin new requirements with their hashes (ARGS=--upgrade also upgrades th
 	$(call pin,dev.txt,requirements/dev.in)
 	$(call pin,build.txt,requirements/build.in)
 	$(call pin,lock.txt,requirements/lock.in)
+	$(call pin,lowest.txt,requirements/lowest.in)
 
 clean: ## remove the virtual environment, build output and caches
 	rm -rf $(VENV) build dist .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .hypothesis .coverage
@@ -209,6 +223,12 @@ $(VENV)/.pins: $(PINS)
 # when newer releases appear.
 	$(VENV)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes \
 		$(PINS:%=-r %)
+	touch $@
+
+$(LOWEST)/.pins: requirements/lowest.txt
+	$(PYTHON) -m venv --clear $(LOWEST)
+	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes \
+		--no-compile -r $<
 	touch $@
 
 $(VENV)/.wheel: $(VENV)/.pins $(SOURCES)

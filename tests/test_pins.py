@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 ROOT = Path(__file__).parents[1]
-FILES = ("runtime.txt", "dev.txt", "build.txt", "lock.txt")
+FILES = ("runtime.txt", "dev.txt", "build.txt", "lock.txt", "lowest.txt")
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 PIN = re.compile(
     r"^([a-z0-9-]+)==(\S+) \\\n((?:    --hash=sha256:[0-9a-f]{64}.*\n)+)", re.MULTILINE
@@ -36,7 +37,7 @@ def test_each_requirement_is_pinned_with_its_hashes(name: str) -> None:
     assert min(hashes for _, hashes in pins(name).values()) >= 1
 
 
-@pytest.mark.parametrize("name", [*FILES, "dev.in", "lock.in"])
+@pytest.mark.parametrize("name", [*FILES, "dev.in", "lock.in", "lowest.in"])
 def test_no_index_is_named(name: str) -> None:
     text = (ROOT / "requirements" / name).read_text()
     assert re.findall(r"://|--(?:extra-)?index|--find-links|--trusted", text) == []
@@ -48,13 +49,20 @@ def test_each_dependency_is_pinned_within_its_bounds(requirement: Requirement) -
     assert requirement.specifier.contains(pin)
 
 
+@pytest.mark.parametrize("requirement", NEEDED, ids=str)
+def test_each_lower_bound_is_the_version_that_is_tested(requirement: Requirement) -> None:
+    (bound,) = (one.version for one in requirement.specifier if one.operator == ">=")
+    pin, _ = pins("lowest.txt")[canonicalize_name(requirement.name)]
+    assert Version(pin) == Version(bound), "Edit requirements/lowest.in, and run `make lock`."
+
+
 @pytest.mark.parametrize("name", ["runtime.txt", "dev.txt"])
 def test_what_is_installed_is_what_is_pinned(name: str) -> None:
     expected = {package: pin for package, (pin, _) in pins(name).items()}
     assert {package: version(package) for package in expected} == expected
 
 
-@pytest.mark.parametrize(("name", "times"), [("Makefile", 2), ("release/install", 2)])
+@pytest.mark.parametrize(("name", "times"), [("Makefile", 3), ("release/install", 2)])
 def test_pins_are_installed_without_looking_for_more(name: str, times: int) -> None:
     """Pip resolves ``coverage[toml]`` apart from a pinned ``coverage``, and takes the newest."""
     found = re.findall(r"pip install .*--require-hashes", (ROOT / name).read_text())

@@ -75,3 +75,14 @@ def test_the_workflows_are_well_formed(shell: Shell) -> None:
 def test_a_wrong_variable_is_refused(shell: Shell, arguments: str, said: str) -> None:
     with pytest.raises(Failed, match=said):
         shell.run(f"make {arguments}")
+
+
+def test_the_documented_path_adds_our_commands_and_hides_no_other(shell: Shell) -> None:
+    (line,) = (
+        one
+        for one in (shell.folder / "README.md").read_text().splitlines()
+        if one.startswith("make cli")
+    )
+    said = shell.run(f"{line}\nls build/cli/bin; cd /; kubectl noderotation version").splitlines()
+    assert said[-3:] == ["kubectl-noderotation", "noderotation", f"kubectl noderotation {VERSION}"]
+    assert len(list((shell.folder / "build/cli/bin").iterdir())) == 2
