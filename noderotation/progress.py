@@ -10,6 +10,8 @@ from typing import Final
 
 import click
 
+from noderotation.console import print_progress
+
 _INTERVALS: Final = {True: 0.5, False: 5.0}
 """The seconds between progress messages, keyed by whether standard error is a terminal."""
 _ERASE_LINE: Final = "\r\x1b[K"
@@ -29,17 +31,15 @@ def progress_reporter(*, only_on_terminal: bool = False) -> Iterator[Callable[[s
         nonlocal doing
         doing = phrase
 
-    def print_progress() -> None:
+    def report() -> None:
         # The loop waits before it prints, so a short run shows no progress message.
         while not finished.wait(_INTERVALS[is_terminal]):
-            if is_terminal:
-                click.echo(f"{_ERASE_LINE}{doing}", err=True, nl=False)
-            elif not only_on_terminal:
-                click.echo(doing, err=True)
+            if is_terminal or not only_on_terminal:
+                print_progress(doing)
         if is_terminal:
             click.echo(_ERASE_LINE, err=True, nl=False)
 
-    thread = threading.Thread(target=print_progress)
+    thread = threading.Thread(target=report)
     thread.start()
     try:
         yield advance

@@ -1,6 +1,7 @@
 # A fictional cluster on Monday, 2 November 2026, with only the fields that `noderotation plan` reads.
 # All nodes of the NodePool "search" were created together. In the NodePool "shop", one node has opted
-# out of rotation, and another node runs a Pod that cannot be evicted.
+# out of rotation, and another node runs a Pod that cannot be evicted. Four Deployments have a single replica,
+# and both replicas of "cart" share a node.
 apiVersion: v1
 kind: List
 items:
@@ -8,6 +9,7 @@ items:
     kind: NodePool
     metadata: {name: shop, labels: {workload: shop}}
     spec:
+      disruption: {budgets: [{nodes: 10%}, {nodes: "0", reasons: [Drifted]}]}
       template:
         spec:
           expireAfter: 480h
@@ -177,3 +179,104 @@ items:
     kind: PodDisruptionBudget
     metadata: {name: orders, namespace: shop}
     spec: {maxUnavailable: 0, selector: {matchLabels: {app: orders}}}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: cart, namespace: shop}
+    spec: {replicas: 2, selector: {matchLabels: {app: cart}}, template: {}}
+    status: {replicas: 2, readyReplicas: 2, availableReplicas: 2, updatedReplicas: 2}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: cart-5b7f6-b4xq7
+      namespace: shop
+      labels: {app: cart, pod-template-hash: 5b7f6}
+      ownerReferences: [{kind: ReplicaSet, name: cart-5b7f6, controller: true}]
+    spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: cart-5b7f6-m8w2k
+      namespace: shop
+      labels: {app: cart, pod-template-hash: 5b7f6}
+      ownerReferences: [{kind: ReplicaSet, name: cart-5b7f6, controller: true}]
+    spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: storefront, namespace: shop}
+    spec: {replicas: 3, selector: {matchLabels: {app: storefront}}, template: {}}
+    status: {replicas: 3, readyReplicas: 3, availableReplicas: 3, updatedReplicas: 3}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: storefront-8d2c5-b4xq7
+      namespace: shop
+      labels: {app: storefront, pod-template-hash: 8d2c5}
+      ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
+    spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: storefront-8d2c5-m8w2k
+      namespace: shop
+      labels: {app: storefront, pod-template-hash: 8d2c5}
+      ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
+    spec: {nodeName: ip-10-0-3-43, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: storefront-8d2c5-t5zrn
+      namespace: shop
+      labels: {app: storefront, pod-template-hash: 8d2c5}
+      ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
+    spec: {nodeName: ip-10-0-2-69, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: policy/v1
+    kind: PodDisruptionBudget
+    metadata: {name: storefront, namespace: shop}
+    spec: {maxUnavailable: 1, selector: {matchLabels: {app: storefront}}}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: mailer, namespace: shop}
+    spec: {replicas: 1, selector: {matchLabels: {app: mailer}}, template: {}}
+    status: {replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: mailer-4f9b8-b4xq7
+      namespace: shop
+      labels: {app: mailer, pod-template-hash: 4f9b8}
+      ownerReferences: [{kind: ReplicaSet, name: mailer-4f9b8, controller: true}]
+    spec: {nodeName: ip-10-0-2-69, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: indexer, namespace: search}
+    spec: {replicas: 1, selector: {matchLabels: {app: indexer}}, template: {}}
+    status: {replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: indexer-7c9d4-b4xq7
+      namespace: search
+      labels: {app: indexer, pod-template-hash: 7c9d4}
+      ownerReferences: [{kind: ReplicaSet, name: indexer-7c9d4, controller: true}]
+    spec: {nodeName: ip-10-0-1-95, containers: [{name: main}]}
+    status: {phase: Running}
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: suggester, namespace: search}
+    spec: {replicas: 1, selector: {matchLabels: {app: suggester}}, template: {}}
+    status: {replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1}
+  - apiVersion: v1
+    kind: Pod
+    metadata:
+      name: suggester-9w6g2-b4xq7
+      namespace: search
+      labels: {app: suggester, pod-template-hash: 9w6g2}
+      ownerReferences: [{kind: ReplicaSet, name: suggester-9w6g2, controller: true}]
+    spec: {nodeName: ip-10-0-2-108, containers: [{name: main}]}
+    status: {phase: Running}

@@ -1,4 +1,5 @@
 # Edit these policies, then run `noderotation plan examples/fleet` to see how the plan changes.
+# The policy "shop" has the recommended settings. The policy "search" is too weak for its NodePool.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -7,7 +8,13 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: shop
+  strategy: MoveFirst
   ageThreshold: calendar
+  rotateAhead: true
+  rotateDrifted: true
+  surge:
+    matchNodeRequirements:
+      required: [topology.kubernetes.io/zone, kubernetes.io/arch]
   maintenanceWindows:
     - timezone: Europe/Berlin
       days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]
