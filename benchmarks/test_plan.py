@@ -144,3 +144,43 @@ def test_suggest_for_150_nodes(tmp_path: Path, hours: str, *, shared: bool, brie
         return figures
 
     assert median_of_runs(measure)["time / reference"] < 10
+
+
+def multiplied(objects: list[Object], times: int, *, in_own_pools: bool) -> list[Object]:
+    """Return so many copies of a cluster. The copies share the NodePools, or each has its own."""
+    result = []
+    for n in range(times):
+        for each in json.loads(json.dumps(objects)):
+            meta, suffix = each["metadata"], f"-{n}"
+            if each["kind"] == "NodePool" and not in_own_pools:
+                if "replicas" in each["spec"]:
+                    each["spec"]["replicas"] *= times
+                result += [] if n else [each]
+                continue
+            meta["namespace" if "namespace" in meta else "name"] += suffix
+            for part in (each["spec"], each.get("status", {})):
+                if "nodeName" in part:
+                    part["nodeName"] += suffix
+            if in_own_pools and "karpenter.sh/nodepool" in meta.get("labels", {}):
+                meta["labels"]["karpenter.sh/nodepool"] += suffix
+            result.append(each)
+    return result
+
+
+@pytest.mark.parametrize("in_own_pools", [True, False], ids=["more pools", "larger pools"])
+def test_suggest_for_ten_times_the_nodes(
+    tmp_path: Path, *, in_own_pools: bool, brief: bool
+) -> None:
+    if brief:
+        pytest.skip("a brief run leaves out the largest input")
+    small, large = tmp_path / "small.json", tmp_path / "large.json"
+    small.write_text(dump(*large_fleet()))
+    large.write_text(dump(*multiplied(large_fleet(), 10, in_own_pools=in_own_pools)))
+
+    def measure() -> dict[str, float]:
+        few, _ = measured("suggest", small)
+        many, result = measured("suggest", large)
+        assert result["policies"]
+        return many | {"time / 150 nodes": many["seconds"] / few["seconds"]}
+
+    assert median_of_runs(measure)["time / 150 nodes"] <= 12

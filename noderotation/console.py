@@ -54,7 +54,7 @@ def print_progress(text: str) -> None:
     """Print a progress message on standard error. In a terminal, it replaces the previous one."""
     is_terminal = sys.stderr is not None and sys.stderr.isatty()
     with _PROGRESS_LOCK:
-        click.echo(f"\r{text}" if is_terminal else text, err=True, nl=not is_terminal)
+        click.echo(f"\r{text}\x1b[K" if is_terminal else text, err=True, nl=not is_terminal)
 
 
 @contextmanager

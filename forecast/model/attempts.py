@@ -23,7 +23,6 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.policy.schedule import (
     duration_or_none,
     expected_pre_pull_time,
@@ -205,9 +204,7 @@ class AttemptPredictor:
         # the NodeClaim has none.
         # A drain that has already begun exhausts PodDisruptionBudgets by itself, which is no hazard.
         hazards = node.load.hazards_at(deleted) if deleted >= self._forecast_start else ()
-        refused = grace is not None and any(
-            hazard.reason.traits.harm is Harm.REFUSED for hazard in hazards
-        )
+        refused = deleted >= self._forecast_start and node.load.refuses_drain_at(deleted)
         usual = self._assumptions.drain_time_after(move, self._policy, grace)
         drain_time = duration_or_none(grace) if node.load.held or refused else usual
         if drain_time is not None and node.load.jobs_end is not None:

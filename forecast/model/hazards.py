@@ -50,8 +50,6 @@ def expected_hazards(
     ``disturbed`` is whether a rotation is moving one of the node's workloads. An exhausted
     PodDisruptionBudget or a missing Pod is then expected to recover when that rotation ends.
     """
-    if not safety.enforce:
-        return ()
     found = find_hazards(fleet, safety, claim, now, moves_first=moves_first)
     if not found:
         return ()

@@ -93,14 +93,17 @@ def existing_nodes_of(
             continue
         pods = fleet.pods_on(claim.node_name)
         disturbed = not moving.isdisjoint(candidate.workloads)
+        enforced = replace(policy.safety, enforce=True)
+        hazards = expected_hazards(
+            fleet, enforced, claim, obs.now, disturbed=disturbed, moves_first=moves_first
+        )
         load = NodeLoad(
             candidate.workloads,
             describe_held_pods(fleet, policy.safety, claim),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
-            hazards=expected_hazards(
-                fleet, policy.safety, claim, obs.now, disturbed=disturbed, moves_first=moves_first
-            ),
+            hazards=hazards if policy.safety.enforce else (),
+            unheeded=() if policy.safety.enforce else hazards,
             moved=tuple(workloads_of_pods(ready_pods_to_move(pods))),
             job_wait=waits.get(claim.node_name),
         )
@@ -177,7 +180,8 @@ def _missing_failover(fleet: Fleet, safety: Safety, claim: Claim) -> Cause | Non
 
 def _with_blocked_workloads(load: NodeLoad, fleet: Fleet, claim: Claim) -> NodeLoad:
     """Add the workloads that stay on the node when Karpenter has evicted all Pods that it can."""
-    refused = (each.hazard.pod for each in load.hazards if not each.hazard.reason.traits.evictable)
+    hazards = (*load.hazards, *load.unheeded)
+    refused = (each.hazard.pod for each in hazards if not each.hazard.reason.traits.evictable)
     keys = {*load.held, *refused}
     if not keys:
         return load
@@ -219,6 +223,7 @@ def _with_jobs(
     return replace(
         load,
         hazards=with_job_ends(hazards, ends),
+        unheeded=with_job_ends(load.unheeded, ends),
         jobs_end=max((ends[key] for key in held), default=None),
     )
 

@@ -214,7 +214,7 @@ class _Ends(NamedTuple):
             is_forced = bool(end and grace and end - life.drift.deleted >= grace)
             return Outcome(claim, "drifted", end, stuck, ungoverned or wait, is_forced=is_forced)
         if life.rotation is not None:
-            if blocker is None and life.load.held:
+            if blocker is None and (life.load.held or life.load.unheeded):
                 blocker = self._drain(claim, life.rotation.start)[1]
             is_guess = life.load.awaits_jobs
             is_forced = life.rotation.last_chance

@@ -15,6 +15,7 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.schedule import (
@@ -119,6 +120,8 @@ class NodeLoad:
     """The zone and rough size of the successor. See :mod:`hooks.rotation.successor.size_class`."""
     hazards: tuple[ExpectedHazard, ...] = ()
     """The reasons to skip the node for the sake of its Pods."""
+    unheeded: tuple[ExpectedHazard, ...] = ()
+    """The hazards for which ``workloadChecks: Warn`` skips no node. They can block the drain all the same."""
     blocked: frozenset[str] = frozenset()
     """Those of the ``workloads`` that have a Pod whose eviction is refused."""
     jobs_end: datetime | None = None
@@ -135,13 +138,15 @@ class NodeLoad:
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""
         movable = self.movable and self.movable.after_move
-        is_lasting = self.jobs_end is None and self.missing_failover is None and not self.hazards
+        has_hazards = self.hazards or self.unheeded
+        is_lasting = self.jobs_end is None and self.missing_failover is None and not has_hazards
         if is_lasting and movable is self.movable:
             return self
         return replace(
             self,
             jobs_end=None,
             hazards=tuple(each for each in self.hazards if each.moves_with_pod),
+            unheeded=(),
             movable=movable,
             missing_failover=None,
         )
@@ -150,6 +155,14 @@ class NodeLoad:
     def awaits_jobs(self) -> bool:
         """Whether the node's rotation depends on when a Job is assumed to finish."""
         return any(each.is_estimate for each in self.hazards)
+
+    def refuses_drain_at(self, at: datetime) -> bool:
+        """Return whether the eviction of a Pod is expected to be refused at the given time."""
+        return any(
+            each.hazard.reason.traits.harm is Harm.REFUSED
+            and (each.until is None or at < each.until)
+            for each in (*self.hazards, *self.unheeded)
+        )
 
     def hazards_at(self, at: datetime) -> tuple[Hazard, ...]:
         """Return the hazards that are expected to exist at the given time, most serious first."""

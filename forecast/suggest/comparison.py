@@ -16,6 +16,7 @@ from forecast.suggest.needs import Needs, Request
 from forecast.suggest.runs import SHORTEST_SPAN, Forecaster, plan_runs
 from forecast.wording import counted, local
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.windows import open_occurrence
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,10 +35,10 @@ class PoolForecast:
         times = (max(n.deadline or self.now, self.now) for n in self.nodes if n.missed)
         return sorted(time for time in times if time < self.now + span)
 
-    @property
-    def karpenters_drift(self) -> list[datetime]:
-        """The times at which Karpenter itself begins to replace Drifted nodes."""
-        return [node.drift.start for node in self.nodes if node.drift]
+    def drift_outside(self, policy: Policy | None) -> list[datetime]:
+        """Return when Karpenter begins to replace Drifted nodes outside the policy's windows."""
+        starts = (node.drift.start for node in self.nodes if node.drift)
+        return [at for at in starts if policy is None or not open_occurrence(policy.windows, at)]
 
 
 def forecast_pools(fleet: Fleet, now: datetime, request: Request) -> dict[str, PoolForecast]:
@@ -129,7 +130,7 @@ def _harm(
 ) -> str:
     """Return a clause if, at any time, more of the NodePool's nodes have expired than without the changes.
 
-    A Drifted node that Karpenter replaces at any hour counts like an expired one. Each such replacement
+    A Drifted node that Karpenter replaces by day counts like an expired one. Each such replacement
     that the changes prevent in ``group`` therefore makes up for one more expiry in ``group``.
     """
     names = [each.pool.name for each in group]
@@ -143,7 +144,7 @@ def _harm(
         time
         for each in group
         if each.takes_over_drift
-        for time in before[each.pool.name].karpenters_drift
+        for time in before[each.pool.name].drift_outside(each.policy)
     )
     for time in new[pool]:
         more = {

@@ -159,7 +159,9 @@ def suggest(
         ],
         _savings([each for each in checked.figures if each.pool in spans]),
         sum(len(before[name].expiries(span)) for name, span in spans.items()),
-        list(_describe_drift([each for each in needs if each.pool.name in spans], after, now)),
+        list(
+            _describe_drift([each for each in needs if each.pool.name in spans], before, after, now)
+        ),
         needs != mildest,
         compare_with_today((active, applied.fleet), alone, today, after),
         alone.assumed.span,
@@ -189,10 +191,18 @@ def _applied(cluster: Snapshot, needs: Sequence[Needs], drafts: Sequence[Draft])
 
 
 def _describe_drift(
-    needs: Sequence[Needs], after: Mapping[str, PoolForecast], now: datetime
+    needs: Sequence[Needs],
+    before: Mapping[str, PoolForecast],
+    after: Mapping[str, PoolForecast],
+    now: datetime,
 ) -> Iterator[str]:
     taken = [each for each in needs if each.adds_drift]
     nodes = [node for each in taken for node in after[each.pool.name].nodes if node.claim.drifted]
+    if outside := sum(len(before[e.pool.name].drift_outside(e.policy)) for e in taken):
+        yield (
+            f"If you change nothing, Karpenter replaces {counted(outside, 'Drifted node')} outside the"
+            " maintenance windows."
+        )
     # A blocked node can take weeks, and has a sentence of its own.
     if ends := [n.rotation.start for n in nodes if n.rotation and not n.rotation.last_chance]:
         total = len(nodes)

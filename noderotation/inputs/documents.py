@@ -7,6 +7,7 @@ A file may contain several documents, List objects and arrays. Each object is re
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final, TypeAlias, TypeVar
 
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.suggestions import format_value
 from noderotation.console import InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values
@@ -67,7 +69,21 @@ def parse_document(read: Callable[[object], Value], document: Document) -> Value
         return read(document.value)
     except ShapeError as error:
         kind_and_name = f"{document.value['kind']} {text_at(document.value, 'metadata', 'name')}"
-        raise InputError(f"{document.source}: {kind_and_name}: {error}") from None
+        found = _value_at(document.value, error.field)
+        shown = "" if found is None else f" (found {format_value(found)})"
+        raise InputError(f"{document.source}: {kind_and_name}: {error}{shown}") from None
+
+
+def _value_at(value: object, field: str) -> object:
+    """Return the part of an object that a path such as ``spec.rules[0].name`` names, or None."""
+    for step in re.findall(r"[^.\[\]]+", field):
+        if isinstance(value, list) and step.isdigit() and int(step) < len(value):
+            value = value[int(step)]
+        elif isinstance(value, dict):
+            value = value.get(step)
+        else:
+            return None
+    return value
 
 
 def files_of(paths: tuple[str, ...], *, recursive: bool = False) -> Iterator[tuple[str, bool]]:

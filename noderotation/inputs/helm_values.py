@@ -13,7 +13,7 @@ from noderotation.inputs.documents import Document, Json, mapping_at
 from noderotation.inputs.file_text import UnusableText
 from noderotation.inputs.text_values import parse_values
 
-_POLICY_FIELDS: Final = frozenset({"nodePoolSelector", "maintenanceWindows"})
+POLICY_FIELDS: Final = frozenset({"nodePoolSelector", "maintenanceWindows"})
 _RELEASE_KINDS: Final = ("HelmRelease", "Application")
 
 
@@ -70,7 +70,7 @@ def _chart_values(values: Json) -> Json:
 
 def _has_policy(values: Json) -> bool:
     specs = mapping_at(values, "policies").values()
-    return any(isinstance(spec, dict) and spec.keys() & _POLICY_FIELDS for spec in specs)
+    return any(isinstance(spec, dict) and spec.keys() & POLICY_FIELDS for spec in specs)
 
 
 def _merged(base: Json, override: Json) -> Json:

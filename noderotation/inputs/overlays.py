@@ -19,6 +19,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from noderotation.console import InputError
 from noderotation.inputs import reactions
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
+from noderotation.inputs.helm_values import POLICY_FIELDS
 
 _Key: TypeAlias = tuple[str, str, str, str]
 
@@ -166,8 +167,8 @@ class Overlays:
                 text += " The forecast does not add, remove or restart its Pods."
             if kind.endswith("NodeClass") and changes:
                 text += f" {_NODE_CLASS}"
-            if kept := _kept_fields(old, self._manifests[_key_of(old)][-1]):
-                text += f" As with kubectl apply, {format_name_list(kept, 3)} stays unless you write null."
+            if _uid_of(self._manifests[_key_of(old)][-1]):
+                text += f" The last copy of each {kind} is used."
             yield Note(text, topic="overlay")
         for new in self.new_objects():
             _, kind, _, name = _key_of(new.value)
@@ -191,11 +192,19 @@ def _uid_of(document: Document) -> str:
 def _applied(stored: Json, manifest: Document) -> Json:
     """Return the object as the API server stores it after the manifest has been applied."""
     written = manifest.value
-    if manifest.is_complete or _uid_of(manifest):
-        # Helm and an edited dump specify the whole `spec`, so whatever they omit is removed.
+    if _replaces_spec(stored, manifest):
         return _merged(_without(stored, {"spec": stored.get("spec")}, written), written)
     without_status = {key: part for key, part in written.items() if key != "status"}
     return _merged(_without(stored, _last_applied(stored), written), without_status)
+
+
+def _replaces_spec(stored: Json, manifest: Document) -> bool:
+    """Return whether every field of the ``spec`` that the manifest omits is removed."""
+    if manifest.is_complete or _uid_of(manifest):
+        return True
+    # Helm or a GitOps tool has written this policy, and would treat its whole manifest in the same way.
+    is_whole_policy = mapping_at(manifest.value, "spec").keys() >= POLICY_FIELDS
+    return is_whole_policy and not _last_applied(stored)
 
 
 def _last_applied(stored: Json) -> Json:
@@ -231,16 +240,6 @@ def _merged(stored: Json, patch: Json) -> Json:
         else:
             result[key] = part
     return result
-
-
-def _kept_fields(stored: Json, manifest: Document) -> list[str]:
-    """Return the settings that would stop rotations, and that survive although the manifest omits them."""
-    if stored.get("kind") != names.POLICY_KIND:
-        return []
-    written = mapping_at(manifest.value, "spec")
-    spec = mapping_at(_applied(stored, manifest), "spec")
-    stopping = ("suspend", "dryRun", "exclusions")
-    return [f"spec.{key}" for key in stopping if spec.get(key) and key not in written]
 
 
 def _differences(old: Json, new: Json) -> Iterator[str]:

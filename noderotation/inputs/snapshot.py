@@ -11,10 +11,12 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
+from math import ceil
 from typing import Any, Final
 
 from forecast.inputs import Inputs, Note
 from forecast.model.fleet import Fleet
+from forecast.model.fleet_index import PodIndex
 from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
@@ -31,12 +33,13 @@ from noderotation.inputs.documents import Document, Json, mapping_at, parse_docu
 from noderotation.inputs.drain_objects import DrainObjects
 
 
-def _parse_pdb(value: Json) -> Budget:
-    """Parse a PodDisruptionBudget. One without a status, as in a manifest, is assumed to be healthy."""
-    budget = parse_pdb(value)
-    if value.get("status") or budget.never_allows:
-        return budget
-    return replace(budget, allowed=1, stale=False)
+def _with_status(budget: Budget, pods: PodIndex) -> Budget:
+    """Return a PodDisruptionBudget from a manifest, with the status that it has if its Pods are healthy."""
+    count = 0 if budget.selector is None else len(pods.active(budget.namespace, budget.selector))
+    required = budget.min_pods or ceil(count * budget.min_percentage / 100)
+    never_allows = budget.never_allows or required >= count > 0
+    allowed = 0 if never_allows else 1
+    return replace(budget, expected=count, allowed=allowed, never_allows=never_allows, stale=False)
 
 
 AUTOSCALER: Final = "HorizontalPodAutoscaler"
@@ -49,7 +52,7 @@ _CONTROLLER_TYPES: Final = (
 _PARSERS: Final[Mapping[tuple[str, str], Callable[[Any], object] | None]] = {
     ("v1", "Node"): parse_node,
     ("v1", "Pod"): parse_pod_leniently,
-    ("policy/v1", "PodDisruptionBudget"): _parse_pdb,
+    ("policy/v1", "PodDisruptionBudget"): parse_pdb,
     ("autoscaling/v1", AUTOSCALER): parse_autoscaler,
     ("autoscaling/v2", AUTOSCALER): parse_autoscaler,
     ("apps/v1", "DaemonSet"): parse_daemon_set,
@@ -118,6 +121,8 @@ class SnapshotBuilder:
             return
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
             self._by_kind[f"{kind} limit"][key] = limit
+        if kind == "PodDisruptionBudget":
+            self._by_kind["has status"][key] = bool(value.get("status"))
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
             self._by_kind[kind][key] = controller
         elif type_key in _PARSERS:
@@ -213,14 +218,20 @@ def _build_fleet(
             Node(c.node_name, ready=True, do_not_disrupt=do_not_disrupt_by_pool.get(c.pool))
             for c in claims
         ]
+    index = PodIndex({node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)})
+    budgets = (
+        budget if by_kind["has status"][key] else _with_status(budget, index)
+        for key, budget in by_kind["PodDisruptionBudget"].items()
+    )
     return Fleet(
         policies=inputs.policies,
         node_pools={pool.name: pool for pool in inputs.pools},
         claims={claim.name: claim for claim in claims},
         nodes={node.name: node for node in nodes},
-        pods={node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)},
+        pods=index.by_node,
+        pod_index=index,
         placeholders={pod.name: pod for pod in pods if pod.surge_for is not None},
-        disruption_budgets=tuple(by_kind["PodDisruptionBudget"].values()),
+        disruption_budgets=tuple(budgets),
         daemons=tuple(by_kind["DaemonSet"].values()),
         volumes=dict(_resolve_volumes(pods, by_kind)),
         graceful_drain=_has_graceful_drain(by_kind),

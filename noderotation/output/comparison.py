@@ -112,11 +112,12 @@ def measures_table(comparison: Comparison, *, complete: bool) -> Table:
         for verdict in ("better", "same")
     )
     rows.append(("BENEFIT" if better else "BENEFIT: no other measure improves", "", "", ""))
+    # The first paragraph has already compared the workloads that go down.
     required = len(rows) + len(better[:2])
     rows += better
     if complete and same:
         rows += [("UNCHANGED", "", "", ""), *same]
-    return Table("benefit", _HEADER, rows, wanted=required + 1, required=required)
+    return Table("benefit", _HEADER, rows, wanted=required, required=required)
 
 
 def cost_sentence(comparison: Comparison) -> str:

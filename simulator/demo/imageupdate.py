@@ -49,13 +49,9 @@ class ImageUpdate:
 
     def _update(self) -> None:
         def allow(policy: Obj) -> None:
-            policy["spec"]["rotateDrifted"] = True
             policy["spec"]["maintenanceWindows"].append(manifests.window(schedule.IMAGE_WINDOW))
 
-        self._say(
-            "An administrator adds this window and sets rotateDrifted in the policy, to roll "
-            "out a new node image."
-        )
+        self._say("An administrator adds this window to the policy, to roll out a new node image.")
         self._store.modify(ROTATIONPOLICIES, "", name_of(manifests.policy()), allow)
         self._say(
             f"{FAULT}The node class now uses the bad image {manifests.BAD_IMAGE}. Its nodes "

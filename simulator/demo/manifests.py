@@ -158,6 +158,7 @@ def policy() -> Obj:
         "spec": {
             "nodePoolSelector": {"matchLabels": {"workload": POOL}},
             "maintenanceWindows": windows,
+            "rotateDrifted": True,
             "surge": {
                 "cooldownAfter": "15m",
                 "provisioningEstimate": "2m",

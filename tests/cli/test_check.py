@@ -15,18 +15,22 @@ from tests.cluster.kubeconfigs import after_context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 AT = "2026-11-29T22:00:00Z"
+DRIFTS = (
+    "A template change drifts every node, so first add the NodePool disruption budget "
+    '{nodes: "0", reasons: [Drifted]} and set rotateDrifted.'
+)
 FATAL = (
     "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
     "live through 2 window(s) (minRotationChances), and windows open up to 7d apart. The "
     "rotation itself can take another 1h17m. Raise expireAfter above 337h17m, or add windows so "
     "that they open less than 6d23h21m30s apart, or lower minRotationChances to 1, or "
-    "set ageThreshold to calendar, which uses the windows that each node has."
+    f"set ageThreshold to calendar, which uses the windows that each node has. {DRIFTS}"
 )
 ADVICE = """\
 Advice for NodePool "api":
   Karpenter may consolidate one node while noderotation drains another, so Pods on both nodes \
 could be evicted at once.
-  The disruption budgets below pause consolidation during each maintenance window and for 1h37m afterwards, \
+  The disruption budgets below pause consolidation during each maintenance window and for 47m afterwards, \
 so that a rotation that starts late in the window can finish.
   With these budgets, consolidation is paused for {weekly} a week, but empty nodes are still removed. \
 The budgets' schedules are in UTC, and need no change for daylight saving time.
@@ -36,7 +40,7 @@ NodePool's existing budgets.
     disruption:
       budgets:
         - {{nodes: "10%"}}
-        - {{nodes: "0", reasons: [Underutilized], schedule: "0 17 * * {days}", duration: "5h37m"}}
+        - {{nodes: "0", reasons: [Underutilized], schedule: "0 17 * * {days}", duration: "4h47m"}}
 """
 LONGEST = "A slow rotation can take up to 1h17m."
 CAPACITY = (
@@ -48,12 +52,15 @@ AT_RISK = (
     "  The maintenance windows may not leave enough time to rotate every node before it expires. "
     "See the warnings below."
 )
-CALENDAR = f"""\
+CALENDAR = (
+    f"""\
   A node is rotated in one of the last 2 windows before it expires at age 14d.
 {CAPACITY}
   Nodes live 7d on average, so they are replaced 2.0 times as often as with Karpenter alone.
   To replace 33% fewer nodes, raise expireAfter to 342h. Nodes then live 10d12h on average. \
-A new expireAfter drifts the existing nodes, so Karpenter may replace them at once."""
+"""
+    + DRIFTS
+)
 AGES = (
     "  A node can be rotated from the age of 5d22h43m. The node then has at least 2 windows "
     "for its rotation, and expires "
@@ -115,6 +122,7 @@ def judged(*texts: str) -> tuple[int, dict[str, Any]]:
 WORKED = {
     "nodePool": "api",
     "policy": "api",
+    "strategy": "Surge",
     "periodSeconds": 345600,
     "tRotSeconds": 4620,
     "ageThresholdSeconds": 513780,
@@ -131,9 +139,9 @@ def test_the_worked_example() -> None:
     result = run("-f", files[0], "-f", files[1])
     assert result.exit_code == 0
     assert result.stdout == (
-        'NodePool "api" uses RotationPolicy "api".\n'
+        'NodePool "api" uses RotationPolicy "api", with the strategy Surge.\n'
         f"{SUFFICIENT}\n{CALENDAR}\n"
-        f"{ADVICE.format(weekly='11h14m', days='tue,fri')}"
+        f"{ADVICE.format(weekly='9h34m', days='tue,fri')}"
         "No problems found.\n"
     )
     result = run("-f", *files, "--output", "json")
@@ -171,12 +179,12 @@ def test_the_fatal_example() -> None:
     result = run("-f", str(EXAMPLES / "saturday-only"))
     assert result.exit_code == 1
     assert result.stdout == (
-        'NodePool "api" uses RotationPolicy "api".\n'
+        'NodePool "api" uses RotationPolicy "api", with the strategy Surge.\n'
         "  The maintenance windows are not sufficient. See the fatal finding below.\n"
         f"  At the usual speed, 10 rotations can start in each window. "
         f"Windows open at most 7d apart. {LONGEST}\n"
         f"  FATAL   ANonPositive: {FATAL}\n"
-        f"{ADVICE.format(weekly='5h37m', days='fri')}"
+        f"{ADVICE.format(weekly='4h47m', days='fri')}"
         "Found 1 fatal finding, 0 warnings. NodePools with a fatal finding are not rotated.\n"
     )
     result = run("-f", str(EXAMPLES / "saturday-only"), "--output", "json")
@@ -362,7 +370,7 @@ def test_an_age_below_the_period_is_told_with_or_without_a_nodepool(
     _, found = judged(weekly, *pools)
     messages = [row["message"] for row in found["findings"] if row["code"] == "AVeryAggressive"]
     assert len(messages) == times
-    assert all(one.endswith("ageThreshold to 168h or more, or add windows.") for one in messages)
+    assert all("ageThreshold to 168h or more, or add windows." in one for one in messages)
 
 
 def test_a_policy_without_any_nodepool() -> None:
@@ -397,7 +405,7 @@ def test_a_nodepool_in_days() -> None:
 
 def test_a_nodepool_whose_nodes_never_expire() -> None:
     assert told(policy(), pool().replace("336h", "Never")) == [
-        'NodePool "api" uses RotationPolicy "api".',
+        'NodePool "api" uses RotationPolicy "api", with the strategy Surge.',
         "  New nodes of this NodePool never expire, so any maintenance windows are sufficient.",
         "  To rotate these nodes, set ageThreshold to a duration or run `noderotation rotate`.",
         CAPACITY,

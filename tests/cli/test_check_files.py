@@ -207,7 +207,7 @@ def test_folders(tmp_path: Path) -> None:
     (tmp_path / "pools" / "shop.yaml").write_text(POOL, encoding="utf-8")
     assert "NodePool shop" not in run("-f", str(tmp_path)).stdout
     assert run("-R", "-f", str(tmp_path)).stdout.startswith(
-        'NodePool "shop" uses RotationPolicy "all".\n'
+        'NodePool "shop" uses RotationPolicy "all", with the strategy Surge.\n'
     )
 
 

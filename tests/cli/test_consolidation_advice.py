@@ -31,7 +31,7 @@ NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
 SATURDAY = {"timezone": "UTC", "days": ["Sat"], "start": "02:00", "end": "06:00"}
 DEFAULT = {"nodes": "10%"}
 NEVER = {"nodes": "0", "reasons": ["Underutilized"]}
-PAUSE = NEVER | {"schedule": "0 2 * * sat", "duration": "5h37m"}
+PAUSE = NEVER | {"schedule": "0 2 * * sat", "duration": "4h47m"}
 CRD_DURATION = re.compile(r"((([0-9]+(h|m))|([0-9]+h[0-9]+m))(0s)?)")
 """The pattern that Karpenter's CRD has for a budget's duration."""
 ZONES = (
@@ -104,7 +104,7 @@ def test_advice_keeps_the_default_budget_and_is_no_finding() -> None:
         [{"nodes": "0", "reasons": []}],
         [{"nodes": "0", "reasons": ["Unhealthy"]}, {"nodes": "1", "reasons": ["Unheard"]}],
         [PAUSE | {"nodes": "1"}],
-        [PAUSE | {"duration": "5h36m"}],
+        [PAUSE | {"duration": "4h46m"}],
         [PAUSE | {"schedule": "0 2 * 1-6 sat"}],
         [PAUSE | {"schedule": "0 2 1 * *"}],
         [PAUSE | {"schedule": "@monthly"}],
@@ -165,7 +165,7 @@ def test_an_always_open_policy_gets_a_budget_without_a_schedule_and_its_cost() -
 def test_the_list_never_exceeds_fifty_budgets() -> None:
     two_windows = policy(SATURDAY, SATURDAY | {"days": ["Sun"], "end": "03:00"})
     budgets = printed_budgets(two_windows, nodepool(budgets=[DEFAULT] * 49))
-    assert budgets[49:] == [PAUSE | {"duration": "26h37m"}]
+    assert budgets[49:] == [PAUSE | {"duration": "25h47m"}]
     (one,) = advice(two_windows, nodepool(budgets=[DEFAULT] * 50))
     assert (one["budgets"], "Remove a budget" in one["message"]) == ([], True)
 
@@ -227,7 +227,9 @@ def test_karpenter_cannot_consolidate_in_any_open_minute_of_a_year(seed: int) ->
     for opening in openings:
         # The result changes only when a budget begins or ends, so these moments stand for every minute.
         at: datetime | None = opening.start
-        while at is not None and at < opening.end + timedelta(minutes=15 + grace + 2 + 15 + 5):
+        while at is not None and at < opening.end + timedelta(
+            minutes=15 + min(grace, 10) + 2 + 15 + 5
+        ):
             assert allowed(pool, 10, "Underutilized", at) == 0, at
             assert allowed(pool, 10, "Empty", at) == 1
             at = next_change(pool, at)

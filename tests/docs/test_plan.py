@@ -29,7 +29,7 @@ def test_each_example_answer_is_printed_by_the_command_above_it(
     monkeypatch.setenv("COLUMNS", "80")
     page = (ROOT / "docs" / "questions.md").read_text()
     examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
-    assert len(examples) == 5
+    assert len(examples) == 6
     for command, shown in examples:
         words = [str(ROOT / w) if w.startswith("examples/") else w for w in command.split()]
         assert shown in CliRunner().invoke(group, [*words, "--at", "2026-11-02T16:00:00Z"]).stdout

@@ -50,7 +50,7 @@ def ask(flags: str, *objects: Object) -> tuple[int, str]:
 @pytest.mark.parametrize(
     ("flags", "status", "beginning"),
     [
-        ("--pool api", 0, "No node will expire in the next 3d."),
+        ("--pool api", 0, "1 workload will go down in the next 3d, against 1 with Karpenter alone"),
         ("--pool db", 1, "1 node will expire before being rotated."),
         (
             "--next-window",

@@ -198,7 +198,7 @@ def test_an_installed_webhook_counts_without_a_policy() -> None:
     objects = *BASE[1:], *TWO, WEBHOOK, settings(protectLastReplica="true")
     plan = planned(*objects)
     assert (plan["outages"], bool(plan["karpenterAlone"]["outages"])) == ([], True)
-    assert "No workload loses" in said("", *objects)
+    assert "No workload will go down" in said("", *objects)
 
 
 @pytest.mark.parametrize("app", [(ONE, WEB), TWO])

@@ -276,7 +276,15 @@ def test_status_shows_a_complete_request() -> None:
         ([policy(), POOL, DRAINING, pod("db", "a"), budget("db")], "PodDisruptionBudget shop/db"),
         ([policy(), POOL, DRAINING, pod("db", "a", KEPT)], "do-not-disrupt from Pod shop/db-a"),
         ([policy(), POOL, imaged("a", marks=KEPT)], "do-not-disrupt from Node a"),
-        ([policy(), pool(disruption=NO_DRIFT, limits={"cpu": "0"}), imaged("a")], "spec.limits"),
+        (
+            [
+                policy(),
+                pool(disruption=NO_DRIFT, limits={"cpu": "1"})
+                | {"status": {"resources": {"cpu": "1"}}},
+                imaged("a"),
+            ],
+            "spec.limits",
+        ),
         ([policy(), pool(disruption=NO_DRIFT, replicas=1), imaged("a")], "strategy: Recreate"),
         ([POOL, imaged("a")], "Create a RotationPolicy"),
     ],

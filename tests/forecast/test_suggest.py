@@ -32,6 +32,7 @@ from tests.forecast.dumps import (
 from tests.forecast.large_fleet import large_fleet
 from tests.forecast.test_safety import job_pod
 from tests.support.mergepatch import merged
+from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 from tests.support.sizes import sized
 
 SEEDS = range(
@@ -50,12 +51,16 @@ def prose(summary: str) -> str:
 
 
 def settings(result: Any) -> list[Object]:
-    """Return the spec of each policy without its selector, its windows and ``ageThreshold: calendar``."""
-    common = {"nodePoolSelector", "maintenanceWindows"}
-    return [
-        {k: v for k, v in p["spec"].items() if k not in common and v != "calendar"}
-        for p in result["policies"]
-    ]
+    """Return the settings of each policy, apart from those that have their recommended value."""
+
+    def unusual(spec: Object, usual: Object) -> Object:
+        return {
+            key: unusual(value, usual[key]) if key == "surge" else value
+            for key, value in spec.items()
+            if value != usual.get(key)
+        }
+
+    return [unusual(settings_of(each["spec"]), RECOMMENDED_SPEC) for each in result["policies"]]
 
 
 def governing(*objects: Object) -> dict[str, str]:
@@ -107,19 +112,20 @@ def example() -> Result:
 def test_the_page_shows_real_output() -> None:
     page, done = (EXAMPLE.parents[1] / "docs" / "suggest.md").read_text(), example()
     assert done.stdout in page, done.output
-    assert done.stderr.startswith("# With these policies and the required changes, 1 node will")
+    assert done.stderr.startswith("# With these policies and the required steps, 1 node will")
     assert "# Drains in working hours                 16         0          better" in done.stderr
 
 
-def test_an_easy_fleet_gets_one_policy_with_the_defaults() -> None:
+def test_an_easy_fleet_gets_one_policy_with_the_recommended_settings() -> None:
     done = run("suggest", pool(), pool("web"), *nodes(2, "100h"))
     (document,) = yaml.safe_load_all(done.stdout)
-    assert document["spec"] == policy("02:00-06:00", ageThreshold="calendar")["spec"]
+    assert document["spec"] == policy("02:00-06:00", **RECOMMENDED_SPEC)["spec"]
     assert "# the default hours; see --days" in done.stdout
     assert done.exit_code == 0
     assert done.output.startswith(
-        "# With these policies, no node will expire in the next 31d. If you change nothing, 4 will."
+        "# With these policies and the required steps, no node will expire in the next 31d."
     )
+    assert "If you change nothing, 4 will." in prose(done.stderr)
 
 
 def test_nothing_is_promised_without_nodes() -> None:
@@ -143,9 +149,10 @@ def test_the_cost_is_that_of_plan_before_and_after_all_changes(existing: list[Ob
 
 def test_a_burst_gets_rotate_ahead_and_survives_slower_rotations() -> None:
     world = [pool(), *nodes(8, "200h")]
-    result = suggested(*world, flags=HOUR)
+    result = suggested(*world, policy(ageThreshold="calendar"), flags=HOUR)
     estimates = {"provisioningEstimate": "8m", "drainEstimate": "15m"}
-    assert settings(result) == [{"rotateAhead": True, "surge": estimates}]
+    assert settings(result) == [{"surge": estimates}]
+    assert result["policies"][0]["spec"]["rotateAhead"] is True
     slow = "--for 30d --provisioning 7m --drain 14m"
     assert planned(*world, *result["policies"], flags=slow)["missed"] == []
 
@@ -167,7 +174,8 @@ def test_a_static_pool_gets_recreate_through_its_own_labels() -> None:
     world = [pool(), labelled(pool("fixed", replicas=1), tier="system", version="1")]
     result = suggested(*world)
     assert result["policies"][1]["spec"]["nodePoolSelector"] == {"matchLabels": {"tier": "system"}}
-    assert (settings(result), result["nodePoolChanges"]) == ([{}, {"strategy": "Recreate"}], [])
+    assert settings(result) == [{}, {"strategy": "Recreate"}]
+    assert "labels" not in str(result["nodePoolChanges"])
 
 
 def test_a_static_pool_without_labels_needs_one_and_the_verdict_says_so() -> None:
@@ -180,7 +188,7 @@ def test_a_static_pool_without_labels_needs_one_and_the_verdict_says_so() -> Non
     }
     said = run("suggest", *world).stderr
     assert "kubectl label --overwrite nodepool fixed noderotation.io/policy=suggested-recr" in said
-    assert said.startswith("# With these policies and the required changes, no node will expire")
+    assert said.startswith("# With these policies and the required steps, no node will expire")
 
 
 @pytest.mark.parametrize(
@@ -191,7 +199,7 @@ def test_limits_decide_between_surge_recreate_and_a_higher_limit(
 ) -> None:
     result = suggested(limited("api", 2, room), *nodes(2, "100h"))
     assert ("strategy" in settings(result)[0], result["unsolved"]) == (recreate, [])
-    patches = [each["patch"] for each in result["nodePoolChanges"]]
+    _, *patches = [each["patch"] for each in result["nodePoolChanges"]]
     assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
 
 
@@ -302,9 +310,10 @@ def terminal(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("terminal")
 def test_a_large_fleet_fits_on_one_screen() -> None:
     done = run("suggest", *large_fleet())
-    assert len(done.output.splitlines()) <= 24, done.output
+    assert len(done.stderr.splitlines()) <= 24, done.output
+    assert done.output.endswith(done.stderr)
     said = done.stderr.replace("\n#  ", "")
-    assert said.startswith("# With these policies, 3 nodes will expire")
+    assert "# With these policies and the required steps, 1 node will expire" in said
     for part in (
         "force-delete",
         "Nodes replaced 310 -> ",
@@ -318,14 +327,14 @@ def test_a_large_fleet_fits_on_one_screen() -> None:
 def test_the_cost_can_be_printed_alone() -> None:
     world = [pool(), *nodes(2, "100h")]
     *cost, hint = run("suggest --output cost", *world).stdout.splitlines(keepends=True)
-    assert run("suggest", *world).stderr.startswith(f"{''.join(cost)}# The input contains no Pods")
+    assert run("suggest", *world).stderr.startswith(f"{''.join(cost)}# 1. Required")
     assert ("Nodes replaced" in "".join(cost), "Omit" in hint) == (True, True)
 
 
 @pytest.mark.usefixtures("terminal")
 def test_a_terminal_ends_with_the_verdict() -> None:
     said = example().output
-    assert said.index("kind:") < said.index("# Required") < said.index("# With these policies")
+    assert said.index("kind:") < said.index("# 1. Required") < said.index("# With these policies")
 
 
 @pytest.mark.usefixtures("terminal")
@@ -336,8 +345,8 @@ def test_a_short_answer_keeps_its_table_in_a_terminal() -> None:
 def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
     done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
-    (command,) = (line for line in done.stderr.splitlines() if "kubectl" in line)
-    assert len(shlex.split(command.removeprefix("#"))) == 6
+    commands = (line for line in done.stderr.splitlines() if "kubectl" in line)
+    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [8, 6, 4]
 
 
 def test_every_setting_survives_the_way_through_yaml() -> None:

@@ -26,8 +26,9 @@ def follow(world: list[Object], flags: str = "") -> tuple[list[Object], str]:
     done = run(f"suggest {flags}", *world)
     assert done.exit_code < 2, done.output
     objects = {(e["kind"], e.get("metadata", {}).get("name", id(e))): e for e in world}
-    required = done.stderr.partition("# Optional")[0]
-    for verb, *words in map(shlex.split, re.findall(r"^#   kubectl (.*)", required, re.MULTILINE)):
+    required = re.split(r"# \d+\. Optional", done.stderr)[0]
+    commands = re.findall(r"^#   kubectl ((?:label|patch) .*)", required, re.MULTILINE)
+    for verb, *words in map(shlex.split, commands):
         if verb == "label":
             key, value = words[-1].split("=")
             names, patch = words[2:-1], {"metadata": {"labels": {key: value}}}
@@ -81,7 +82,7 @@ def test_a_setting_that_returns_to_its_default_is_written() -> None:
 
 
 def test_good_policies_are_kept() -> None:
-    world = [policy(), pool(), *nodes(1, "100h")]
+    world = [policy(rotateDrifted=True), pool(disruption={"budgets": [HOLD]}), *nodes(1, "100h")]
     after, said = follow(world)
     assert (after, said.startswith("Keep your current policies")) == (world, True)
 
@@ -91,7 +92,7 @@ def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
     after, said = follow(world, "--days Sat")
     assert "not applied to NodePool api. With your flags, 2 more nodes would expire by" in said
     assert governing(*after) == {"api": "nightly", "web": "suggested"}
-    assert specs(after)["nightly"] == policy()["spec"]
+    assert specs(after)["nightly"] == policy(rotateDrifted=True)["spec"]
     assert run("suggest --days Sat", *world).exit_code == 1
 
 
@@ -131,8 +132,8 @@ def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | Non
     assert follow(after)[0] == after
 
 
-def test_drift_stays_with_karpenter_if_a_node_would_expire_before_the_window() -> None:
-    world = [policy(), pool(), drifted(node("a", "1h"))]
+def test_drift_stays_with_karpenter_if_it_begins_in_the_window_and_a_node_would_expire() -> None:
+    world = [policy("00:00-00:30"), pool(), *map(drifted, nodes(1, "2m"))]
     after, said = follow(world)
     assert (after, "1 more node would expire" in said) == (world, True)
 
@@ -140,13 +141,6 @@ def test_drift_stays_with_karpenter_if_a_node_would_expire_before_the_window() -
 def test_drift_is_not_taken_from_karpenter_for_a_suspended_policy() -> None:
     world = [policy(suspend=True), pool(), drifted(node("a", "300h"))]
     assert follow(world)[0] == world
-
-
-def test_drift_stays_with_karpenter_if_as_many_nodes_would_expire_but_sooner() -> None:
-    holiday = [{"start": at("0s"), "end": at("480h")}]
-    world = [policy(exclusions=holiday), pool(), drifted(node("a", "300h"))]
-    after, said = follow(world)
-    assert (after, "1 more node would expire by Sat 2026-11-14" in said) == (world, True)
 
 
 def test_drift_stays_with_karpenter_if_it_already_follows_the_windows() -> None:
@@ -164,7 +158,9 @@ def test_drifted_nodes_that_a_budget_blocks_are_rotated() -> None:
 
 def test_labels_annotations_and_disabled_sections_are_kept() -> None:
     old = policy(
-        jobs={"enabled": False, "closeBefore": "5h"}, prePull={"enabled": False, "timeout": "7m"}
+        jobs={"enabled": False, "closeBefore": "5h"},
+        prePull={"enabled": False, "timeout": "7m"},
+        rotateDrifted=True,
     )
     old["metadata"] |= {"labels": {"team": "x"}, "annotations": {"wave": "2"}}
     applied = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}
@@ -231,6 +227,20 @@ def a_fleet(chance: Random) -> tuple[list[Object], str]:
     return world, hours + (" --skip-pool p0" if count > 1 and chance.random() < 0.2 else "")
 
 
+def by_day(world: list[Object], after: list[Object]) -> list[str]:
+    """Return when Karpenter replaces Drifted nodes in the NodePools that get the drift budget."""
+    old, new = specs(world, "NodePool"), specs(after, "NodePool")
+    blocked = {name for name in new if old[name].get("disruption") != new[name].get("disruption")}
+    plan = planned(*world, flags="--for 31d")
+    replaced = (*plan.get("drifted", ()), *plan["karpenterAlone"].get("drifted", ()))
+    starts = {
+        each["nodeClaim"]: each["start"]
+        for each in reversed(replaced)
+        if each["nodePool"] in blocked
+    }
+    return list(filter(None, starts.values()))
+
+
 def judge(seed: int) -> str:
     """Verify the suggestion for one random fleet, and return what it achieves."""
     world, flags = a_fleet(Random(seed))
@@ -246,11 +256,18 @@ def judge(seed: int) -> str:
         assert all(was.get(k) == becomes.get(k) for k in ("exclusions", "suspend", "safety")), seed
         assert f"--skip-pool {name}" not in flags or (own, was) == (new[name], becomes), seed
     saved = {}
+    # A Drifted node that Karpenter no longer replaces by day makes up for one expiry.
+    drifts = by_day(world, after)
     for span in ("7d", "31d"):
         before, afterwards = expiries(world, span), expiries(after, span)
         for time, _ in afterwards:
             had, has = (Counter(p for t, p in each if t <= time) for each in (before, afterwards))
-            assert has <= had, (seed, span, time, said)
+            assert (has - had).total() <= sum(each <= time for each in drifts), (
+                seed,
+                span,
+                time,
+                said,
+            )
         saved[span] = len(before) - len(afterwards)
     if saved["31d"]:
         return "fewer expiries"

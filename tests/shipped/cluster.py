@@ -6,17 +6,19 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.shapes import node
 from tests.e2e.world import World
 from tests.scenarios import manifests
+from tests.support.mergepatch import merged
 
 POOL = "api"
 
 
-def furnish(plane: ControlPlane, nodes: int) -> World:
-    """Nothing waits for the pool's nodes."""
-    world = World(plane.api, POOL, stateful=nodes, stateless=0)
-    pool, workloads = manifests.node_pool(POOL, world.shape), manifests.workloads(POOL, world.shape)
+def furnish(plane: ControlPlane, nodes: int, name: str = POOL, **template: object) -> World:
+    """Nothing waits for the pool's nodes. ``template`` changes the NodePool's ``spec.template.spec``."""
+    world = World(plane.api, name, stateful=nodes, stateless=0)
+    pool, workloads = manifests.node_pool(name, world.shape), manifests.workloads(name, world.shape)
+    pool = merged(pool, {"spec": {"template": {"spec": template}}})
     # The servers keep off the pool: their processes here wouldn't survive a drain as two replicas do.
     pool["spec"]["template"]["spec"]["taints"] = [{"key": POOL, "effect": "NoSchedule"}]
     for one in workloads:
         one["spec"]["template"]["spec"]["tolerations"] = [{"key": POOL, "operator": "Exists"}]
-    plane.api.apply_objects(node("system", "system"), manifests.node_class(POOL), pool, *workloads)
+    plane.api.apply_objects(node("system", "system"), manifests.node_class(name), pool, *workloads)
     return world

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from forecast.recommended import DRIFT_BUDGET
 from hooks.drain.consequences import PROBE_ANSWER
 from hooks.names import PROBE_POD
 from simulator.verdict.queries import ANCHOR, annotation
@@ -66,15 +67,12 @@ class Trial:
         return bool(quota.get("status", {}).get("hard"))
 
     def configure(self) -> None:
-        """Follow Get started, and verify the policy and the disruption budget of the README's figures."""
+        """Follow Get started, and verify the disruption budget."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
-        self.user.follow(START, "Write a policy")
         self.user.follow(START, "Block Karpenter's drift")
-        blocking = {"nodes": "0", "reasons": ["Drifted"]}
-        assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, blocking]
-        written = yaml.safe_load(self.user.run(f"kubectl apply view-last-applied {POLICY}"))
-        assert written["spec"].keys() == {"nodePoolSelector", "maintenanceWindows"}
+        self.user.follow(START, "Write a policy")
+        assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, DRIFT_BUDGET]
 
     def begin(self) -> str:
         """Start a rotation that waits for its successor; returns its NodeClaim."""
@@ -231,6 +229,7 @@ def test_metacontroller_is_no_administrator(trial: Trial) -> None:
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
     user.follow(INSTALL, "With kustomize")
+    user.follow(INSTALL, "Allowing evictions")
     user.follow(INSTALL, "Does it work?")
     trial.configure()
     old = trial.begin()

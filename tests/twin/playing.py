@@ -15,17 +15,15 @@ from typing_extensions import override
 from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
 from hooks.names import STATE
-from hooks.settings import Only, read_settings
-from hooks.wiring import build_eviction_app
 from simulator.cluster.controller import Pace
 from simulator.cluster.objects import annotations_of
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
-from simulator.wsgiserver import WsgiServer
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.soak.lanes.direct import DirectStage
+from tests.support.graceful_drain import install_graceful_drain
 from tests.twin import tuned
 from tests.twin.administrator import Administrator
 from tests.twin.apps import App, annotated
@@ -55,7 +53,8 @@ def play(cluster: Cluster, setup: Setup = Setup.NODEROTATION, *, exact: bool = F
         if setup is Setup.NODEROTATION:
             stage.api.apply_objects(_policy(cluster), installation.controller(stage.hooks_url))
             if cluster.graceful_drain:
-                stack.callback(stage.install_graceful_drain(cluster).die)
+                protects = cluster.protect_last_replica
+                stack.callback(install_graceful_drain(stage, protect_last_replica=protects).die)
         for arrival in cluster.arrivals:
             stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
         while stage.now() < cluster.end:
@@ -101,18 +100,6 @@ class _Stage(DirectStage):
             refused_by_pdb=b'"DisruptionBudget"' in response.body,
         )
         self.evictions.append(eviction)
-
-    def install_graceful_drain(self, cluster: Cluster) -> WsgiServer:
-        unused = {f"NODEROTATION_TLS_{which}_FILE": which for which in ("CERT", "KEY")}
-        chosen = {"NODEROTATION_PROTECT_LAST_REPLICA": str(cluster.protect_last_replica).lower()}
-        settings = read_settings(unused | chosen, Only.EVICTION)
-        server = WsgiServer(build_eviction_app(settings, self.connect(), self.now), https=True)
-        server.start()
-        self.cluster.services[installation.SERVICE] = server.url
-        self.api.apply_objects(
-            installation.drain_controller(self.hooks_url), installation.webhook()
-        )
-        return server
 
     def begin(self, arrival: Arrival) -> None:
         arrival.situation(App(self, self._administrator, arrival.name, arrival.pool))

@@ -154,8 +154,13 @@ def remarks(
 
 def note_lists(report: Report, wanted: int = 1) -> list[Block]:
     """Return the notes. The one about Jobs is the first to be left out."""
-    notes = [f"note: {note}" for note in report.notes if note != JOB_NOTE]
+    notes = [
+        f"note: {note}" for note in report.notes if note != JOB_NOTE and note.topic != "overlay"
+    ]
+    # The answer to a what-if means nothing unless the user sees how the manifest was understood.
+    overlays = [f"note: {note}" for note in report.notes if note.topic == "overlay"]
     return [
+        Items("note", overlays, wanted=3, required=min(len(overlays), 1)),
         Items("note", notes, wanted=wanted, is_urgent=True),
         Items("note", [f"note: {JOB_NOTE}"] if JOB_NOTE in report.notes else [], wanted=0),
     ]

@@ -36,9 +36,9 @@ def missing(
     return missing_pauses(windows, after, existing, NOW, limit=limit)
 
 
-def test_the_time_after_a_window_includes_the_surge_the_drain_and_the_verification() -> None:
-    after = time_after_window(Policy("p", Selector(), ()), timedelta(minutes=30))
-    assert after == timedelta(minutes=15 + 30 + 2 + 15 + 5)
+def test_the_time_after_a_window_includes_the_surge_a_usual_drain_and_the_verification() -> None:
+    after = time_after_window(Policy("p", Selector(), ()), timedelta(hours=24))
+    assert after == timedelta(minutes=15 + 10 + 2 + 15 + 5)
 
 
 def test_windows_of_the_same_length_share_one_pause() -> None:

@@ -64,7 +64,15 @@ def claims(
 def found(
     policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()
 ) -> tuple[Finding, ...]:
-    return findings(Timetable(policy, pool, NOW), nodes, NOW)
+    return bare(findings(Timetable(policy, pool, NOW), nodes, NOW))
+
+
+def bare(results: tuple[Finding, ...]) -> tuple[Finding, ...]:
+    """Return the findings without the warning about drift, which has a test of its own."""
+    return tuple(
+        replace(each, message=each.message.partition(" A template change drifts")[0])
+        for each in results
+    )
 
 
 def codes(policy: Policy = WORKED, pool: Pool = POOL, nodes: tuple[Claim, ...] = ()) -> list[str]:
@@ -261,7 +269,7 @@ def test_fatal_findings(policy: Policy, pool: Pool, expected: list[tuple[str, st
     fatal = fatal_findings(policy, pool, schedule)
     assert {finding.severity for finding in fatal} == {"fatal"}
     assert [(finding.code, finding.message) for finding in fatal] == expected
-    assert findings(Timetable(policy, pool, NOW), claims(99), NOW) == fatal
+    assert found(policy, pool, claims(99)) == fatal
 
 
 def test_a_fatal_finding_hides_no_other_setting() -> None:
@@ -697,7 +705,7 @@ def test_exclusions_that_leave_too_few_chances() -> None:
     # Born on 14 December 22:00, last start on 28 December 20:43; open are the 15th and nothing else.
     late = tuple(replace(claim, created=utc("2026-12-14T22:00")) for claim in claims(2))
     policy, now = HOLIDAY, utc("2026-12-17T00:00")
-    assert findings(Timetable(policy, POOL, now), late, now)[:1] == (
+    assert bare(findings(Timetable(policy, POOL, now), late, now))[:1] == (
         Finding(
             "warning",
             "ExclusionShortensLead",
@@ -905,3 +913,16 @@ def test_the_deregistration_counts_in_the_timetable_of_a_surge(*, recreate: bool
 def test_a_very_long_deregistration_gets_a_warning(minutes: int, *, warns: bool) -> None:
     policy = replace(WORKED, deregistration_delay=timedelta(minutes=minutes))
     assert ("DeregistrationIneffective" in codes(policy)) is warns
+
+
+@pytest.mark.parametrize(
+    ("is_held", "ending"),
+    [
+        (True, "template. A template change drifts every node."),
+        (False, 'budget {nodes: "0", reasons: [Drifted]} and set rotateDrifted.'),
+    ],
+)
+def test_advice_about_the_template_warns_about_drift(*, is_held: bool, ending: str) -> None:
+    pool = replace(POOL, termination_grace_period=None, drift_is_held=is_held)
+    (finding,) = findings(Timetable(WORKED, pool, NOW), (), NOW)
+    assert finding.message.endswith(ending)

@@ -1,0 +1,82 @@
+"""The guides, ``suggest``, the example and the twin test all have the same recommended set-up."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from forecast.recommended import CHART_VALUES, DRIFT_BUDGET, RECOMMENDED_POLICY
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.policy import Policy
+from noderotation.output.suggest.manifest import changed_settings
+from tests.docs.pages import ROOT
+from tests.forecast.dumps import node, policy, pool
+from tests.forecast.test_suggest import suggested
+from tests.shipped.shell import blocks
+from tests.support.recommended import RECOMMENDED_SPEC, settings_of
+from tests.twin.drawing import draw_cluster
+from tests.twin.variants import Variant
+
+START = "docs/getting-started.md"
+VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
+
+
+def values_in(commands: str) -> dict[str, str]:
+    return {key: text for key, text in re.findall(r"([\w.]+)=(\w+)", commands) if key in VALUES}
+
+
+def test_the_definition_survives_the_way_through_a_manifest() -> None:
+    parsed = parse_policy(policy(**RECOMMENDED_SPEC))
+    assert isinstance(parsed, Policy)
+    assert changed_settings(parsed, RECOMMENDED_POLICY) == {}
+
+
+def test_get_started_has_it() -> None:
+    (install,) = blocks(START, "sh", "Install noderotation")
+    (block_drift,) = blocks(START, "sh", "Block Karpenter's drift")
+    (write_policy,) = blocks(START, "sh", "Write a policy")
+    manifest = yaml.safe_load(write_policy.split("END\n")[1])
+    assert settings_of(manifest["spec"]) == RECOMMENDED_SPEC
+    assert values_in(install) == VALUES
+    assert json.dumps(DRIFT_BUDGET) in block_drift
+
+
+def test_the_production_guide_ends_with_it() -> None:
+    assert values_in("".join(blocks("docs/day-one.md", "sh"))) == VALUES
+
+
+@pytest.mark.parametrize("page", ["eks.md", "eks-auto-mode.md", "aks.md"])
+def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) -> None:
+    text = (ROOT / "docs" / page).read_text()
+    assert "(getting-started.md#the-recommended-set-up)" in text
+    assert "kind: RotationPolicy" not in text
+
+
+def test_the_helm_and_gitops_examples_have_it() -> None:
+    (values,) = map(yaml.safe_load, blocks("docs/helm.md", "yaml", "Values"))
+    assert [settings_of(spec) for spec in values["policies"].values()] == [RECOMMENDED_SPEC]
+    assert values["drain"].items() >= {"enabled": True, "protectLastReplica": True}.items()
+
+
+def test_the_example_cluster_has_it() -> None:
+    shop, _ = yaml.safe_load_all(Path(ROOT, "examples", "fleet", "policies.yaml").read_text())
+    assert settings_of(shop["spec"]) == RECOMMENDED_SPEC
+
+
+def test_suggest_starts_from_it() -> None:
+    result = suggested(pool(), node("a", "200h"))
+    block_drift, install, _ = result["steps"]
+    assert [settings_of(each["spec"]) for each in result["policies"]] == [RECOMMENDED_SPEC]
+    assert json.dumps(DRIFT_BUDGET, separators=(",", ":")) in block_drift["commands"][0]
+    assert values_in(install["message"]) == VALUES
+
+
+def test_the_twins_headline_has_it() -> None:
+    cluster = Variant(recommended=True).applied_to(draw_cluster(2))
+    assert cluster.features == RECOMMENDED_SPEC
+    assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
+    assert "ARGS=--recommended" in (ROOT / "docs" / "safety.md").read_text()

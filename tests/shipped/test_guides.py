@@ -1,0 +1,149 @@
+"""Follows both guides in their order, in a cluster where Karpenter would replace a Drifted node at once."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+import pytest
+
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.world import World
+from tests.shipped.cluster import furnish
+from tests.shipped.kubelet import Kubelet
+from tests.shipped.shell import Shell, blocks
+from tests.shipped.test_new_user import HELM, LONGEST, START, await_kinds
+from tests.support.waiting import wait_until
+
+GUIDE = "docs/day-one.md"
+NOON, NIGHT = 12, 3
+PATIENCE = 25.0
+"""Karpenter looks for nodes to disrupt every ten seconds, and begins with drift without further checks."""
+UNDECIDABLE = {"hook-calls", "sync-errors", "metacontroller-image"}
+"""Metacontroller's errors from the start count for ten minutes, and its Pod has no real image here."""
+
+
+def zone_at(hour: int) -> str:
+    """Return a time zone in which it is now that hour."""
+    ahead = (hour - datetime.now(UTC).hour + 12) % 24 - 12
+    return f"Etc/GMT{-ahead:+d}"
+
+
+@dataclass(frozen=True)
+class Reader:
+    """A user at noon, whose cluster has a NodePool that never expires nodes, and an ordinary one."""
+
+    user: Shell
+    pools: list[World]
+
+    def claims(self) -> set[str]:
+        return {claim for pool in self.pools for claim in pool.claims()}
+
+    def follow(self, page: str, heading: str) -> str:
+        """Type the commands below a heading, with the user's own time zone, and return all their output."""
+        commands = "".join(blocks(page, "sh", heading)).replace("UTC", zone_at(NOON))
+        commands = commands.replace(
+            "noderotation doctor", "noderotation doctor -o json >doctor || :"
+        )
+        output = self.user.run(f"{{\n{commands}}} 2>&1")
+        if "doctor" in commands:
+            checks = json.loads(self.user.run("cat doctor"))["checks"]
+            assert {e["status"] for e in checks if e["check"] not in UNDECIDABLE} == {"passed"}, (
+                checks
+            )
+        return output
+
+    def run_steps(self, summary: str, need: str) -> int:
+        """Run the commands of the required or the optional steps that change NodePools, and count them."""
+        steps = re.split(r"^# \d+\. ", summary, flags=re.MULTILINE)
+        wanted = "".join(step for step in steps if step.startswith(need))
+        commands = re.findall(r"^#   (kubectl (?:patch|label) .*)", wanted, re.MULTILINE)
+        for command in commands:
+            self.user.run(command)
+        return len(commands)
+
+    def verify_that_drift_waits_for_the_night(self, old: set[str]) -> None:
+        """Wait until the ``old`` NodeClaims are Drifted, see that they stay, and then open the window."""
+        self.user.run("kubectl wait nodeclaims --all --for=condition=Drifted --timeout=2m")
+        time.sleep(PATIENCE)
+        assert self.claims() == old
+        assert "deletionTimestamp" not in self.user.run("kubectl get nodeclaims --output=json")
+        # Only the pauses are shortened, which would otherwise take a quarter of an hour.
+        quick = {"spec": {"surge": {"cooldownAfter": "0s"}, "safety": {"canarySoak": "5s"}}}
+        night = [
+            {
+                "op": "replace",
+                "path": "/spec/maintenanceWindows/0/timezone",
+                "value": zone_at(NIGHT),
+            }
+        ]
+        patch = "kubectl patch $(kubectl get rotpol --output=name)"
+        self.user.run(f"{patch} --type=merge --patch '{json.dumps(quick)}'")
+        self.user.run(f"{patch} --type=json --patch '{json.dumps(night)}'")
+        wait_until("every node is replaced", lambda: self.claims().isdisjoint(old), 2 * LONGEST)
+        for pool in self.pools:
+            pool.await_settled()
+
+        def rotated() -> set[str]:
+            records = json.loads(self.user.run("kubectl get rotationrecords --output=json"))[
+                "items"
+            ]
+            return {
+                e["spec"]["node"]["nodeClaim"] for e in records if e["spec"]["outcome"] == "Rotated"
+            }
+
+        wait_until("the history shows that noderotation did it", lambda: old <= rotated(), LONGEST)
+
+
+@pytest.fixture(scope="module")
+def pools(plane: ControlPlane, kubelet: Kubelet, user: Shell) -> list[World]:
+    del kubelet
+    made = [
+        furnish(plane, 2, expireAfter="Never", terminationGracePeriod=None),
+        furnish(plane, 1, "web", terminationGracePeriod=None),
+    ]
+    user.follow(START, "Install Metacontroller")
+    await_kinds(user)
+    return made
+
+
+@pytest.fixture
+def reader(user: Shell, pools: list[World]) -> Iterator[Reader]:
+    default = {"spec": {"disruption": {"budgets": [{"nodes": "10%"}]}}}
+    for pool in pools:
+        pool.await_settled()
+        pool.api.patch("NodePool", pool.name, default)
+    yield Reader(user, pools)
+    user.follow(HELM, "Removing it")
+
+
+def test_the_production_guide(reader: Reader) -> None:
+    old = reader.claims()
+    summary = reader.follow(GUIDE, "1. Write a policy")
+    assert reader.run_steps(summary, "Required")
+    reader.follow(GUIDE, "3. Do a dry run")
+    assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
+    assert "OutsideWindow" in reader.follow(GUIDE, "4. Enable one NodePool")
+    assert reader.run_steps(summary, "Optional") == 1
+
+    summary = reader.user.run(
+        f"noderotation suggest --timezone {zone_at(NOON)} 2>&1 >policies.yaml"
+    )
+    assert reader.run_steps(summary, "Required")
+    reader.user.run("kubectl apply -f policies.yaml")
+    assert reader.run_steps(summary, "Optional") == 1
+    reader.verify_that_drift_waits_for_the_night(old)
+
+
+def test_get_started(reader: Reader) -> None:
+    old = reader.claims()
+    headings = "Install noderotation", "Block Karpenter's drift", "Write a policy"
+    for heading in (*headings, "Verify the installation"):
+        reader.follow(START, heading)
+    for pool in reader.pools:
+        pool.amend_template(terminationGracePeriod="2h")
+    reader.verify_that_drift_waits_for_the_night(old)
