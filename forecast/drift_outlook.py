@@ -18,6 +18,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.due import is_requested, rotates_for_drift
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 _BUDGET: Final = '{nodes: "0", reasons: [Drifted]}'
@@ -32,7 +33,7 @@ class _Fate(Enum):
     QUEUED = "noderotation has queued {nodes} for rotation."
     STOPPED = "Neither Karpenter nor noderotation replaces {nodes}{detail}."
     EXPIRED = "{subject} will expire before being replaced."
-    LEFT = "{subject} will still be running when the plan ends."
+    LEFT = "{subject} will still be running when the plan ends{detail}."
     SKIPPED = "Karpenter is blocked from replacing {nodes}{detail}."
     KEPT = "Disruption budgets stop Karpenter from replacing {nodes}."
 
@@ -167,7 +168,9 @@ def _detail(
     ends = [e.end or e.start for life in lives if (e := life.rotation or life.drift)]
     left = roughly(max(ends, default=first.now) - first.now)
     if fate is _Fate.ROTATED:
-        return f"within {left}"
+        return _rotation_time(lives, first.now)
+    if fate is _Fate.LEFT and all(life.load.exceeded_limits for life in lives):
+        return ", because spec.limits allow no new node"
     if fate is _Fate.STOPPED and len({each.stopped_by for each in pools}) == 1:
         return f", because {first.stopped_by}"
     if fate is _Fate.SKIPPED and not is_brief:
@@ -190,9 +193,22 @@ def _detail(
     return text
 
 
+def _rotation_time(lives: Sequence[SimulatedNode], now: datetime) -> str:
+    """Return how soon the nodes are rotated. A few blocked nodes must not hide how fast the others are."""
+    rotations = [life.rotation for life in lives if life.rotation]
+    usual = [each for each in rotations if not each.last_chance] or rotations
+    end = max((each.end or each.start for each in usual), default=now)
+    text = f"within {roughly(end - now)}"
+    if blocked := len(rotations) - len(usual):
+        text += f", apart from {blocked:,} with blocked Pods"
+    return text
+
+
 def advice(outlooks: Sequence[DriftOutlook]) -> str:
     """Return how to have the Drifted nodes replaced in maintenance windows, or "" if nothing can change."""
     pools = [each for each in outlooks if each.ignores_windows and not each.pool.built_in]
+    # The drift budget would keep Karpenter from emptying a NodePool that is being retired.
+    pools = [each for each in pools if not is_retired(each.pool)]
     # A node that Karpenter skips for its Pods or an annotation would block a rotation too.
     pools = [
         e

@@ -141,6 +141,20 @@ def pauses_of(budgets: Iterable[object]) -> Iterator[Pause]:
             yield Pause(cron.minutes, cron.hours, days, budget.duration)
 
 
+def without_drift_block(budgets: Iterable[object]) -> Iterator[object]:
+    """Yield the budgets, changed so that none blocks drift at all times. All else stays blocked."""
+    for written in budgets:
+        budget = _parse_budget(written)
+        is_permanent_zero = isinstance(budget, _Budget) and not (budget.amount or budget.schedule)
+        if not (is_permanent_zero and _applies(written, DRIFTED)):
+            yield written
+            continue
+        reasons = _member(written, "reasons")
+        others = reasons if isinstance(reasons, list) else ["Empty", _UNDERUTILIZED]
+        if others := [reason for reason in others if reason != DRIFTED]:
+            yield {"nodes": "0", "reasons": others}
+
+
 def budget_for(pause: Pause, reason: str = _UNDERUTILIZED) -> dict[str, object]:
     """Return the disruption budget that stops Karpenter's disruptions for ``reason`` during the pause."""
     budget: dict[str, object] = {"nodes": "0", "reasons": [reason]}

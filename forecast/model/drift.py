@@ -29,6 +29,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.unrotatable import is_retired
 
 _BEFORE_ALL_NAMES: Final = " "
 """The rank with which Karpenter acts after the other events of a moment, but before any NodePool's sync."""
@@ -294,6 +295,8 @@ class _DriftingPool:
         # Only a static NodePool counts the old node against the limit while it is replaced.
         used = {"nodes": len(self._claims) + 1} if pool.static else pool.used
         over = sorted(name for name, limit in pool.limits.items() if used.get(name, 0) > limit)
+        if is_retired(pool):
+            return "the forecast moves no Pod to another NodePool, although Karpenter may"
         return f"a new node would exceed the NodePool's limit for {over[0]}" if over else ""
 
     def _replace(self, node: SimulatedNode) -> None:

@@ -218,6 +218,23 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
 
 
+def dormant_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> Iterator[PodRisk]:
+    """Yield what a drain would do to a workload whose nodes the forecast does not drain."""
+    replicas = comparison.replicas[workload]
+    yield from _one_node_risks(fleet, workload, comparison)
+    for replica in replicas:
+        if replica.claim is None or workload.finite:
+            continue
+        found = list(_workload_risks(fleet, workload, replica, replicas))
+        if not comparison.protections[workload].rolls:
+            found += _eviction_risks(replica, is_planned=False)
+            if len(replicas) == 1 and replica.pod.controller_kind == "ReplicaSet":
+                best = fleet.possible_protection(replica.pod, is_single=True)
+                hint = drain_hint(fleet, best, is_single=True)
+                found.append((SINGLE_REPLICA, f"is the only Ready replica{hint}"))
+        yield from (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
+
+
 def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
     grace = duration_or_none(claim.termination_grace_period)
     if grace is None:

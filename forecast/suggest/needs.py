@@ -163,9 +163,14 @@ def needs_of(
     is_fine = current and not any(n.cause or (n.rotation and n.rotation.last_chance) for n in today)
     keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS
     job_time = ZERO if keeps_jobs else longest_protected_job(fleet, obs)
-    needs = replace(as_is, changed=changed, job_time=job_time)
-    fallback = only_drift if only_drift.is_changed else None
-    return replace(_covering_drift(needs, policy, fleet, now), fallback=fallback)
+    if job_time:
+        # With closeBefore, rotateAhead expects every node to wait that long, and can rotate far too often.
+        policy = replace(policy, rotate_ahead=False)
+    needs = _covering_drift(replace(as_is, changed=changed, job_time=job_time), policy, fleet, now)
+    if any(claim.drifted for claim in obs.claims) and not needs.changed.drift_is_held:
+        # The limits may be all that keeps Karpenter from replacing those nodes at once.
+        needs = replace(needs, changed=pool)
+    return replace(needs, fallback=only_drift if only_drift.is_changed else None)
 
 
 def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> Needs:

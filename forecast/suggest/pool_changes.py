@@ -12,8 +12,7 @@ from functools import partial
 from typing import Final
 
 from forecast.model.fleet import Fleet
-from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for
-from forecast.recommended import DRIFT_BUDGET
+from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for, without_drift_block
 from forecast.suggest.needs import GIB, Needs, Request, disruption_of
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
@@ -90,7 +89,7 @@ def _block_drift(needs: Needs, changed: Fleet) -> PoolChange | None:
         return None
     # A merge patch replaces the whole list.
     budgets = list(disruption_of(changed, needs.pool.name).budgets)
-    purpose = "Stop Karpenter from replacing Drifted nodes at any hour"
+    purpose = "Block Karpenter's drift, also in Git if the NodePools are there"
     return PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
 
 
@@ -125,7 +124,7 @@ def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
         return None
     purpose = (
         f"Let future drains force-delete Pods after {_GRACE} instead of hanging ({Code.TGP_UNSET})."
-        " This drifts all nodes, which are then rotated in the windows"
+        " This drifts all nodes, so noderotation rotates them"
     )
     patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
     return PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)
@@ -137,7 +136,7 @@ def _retire(needs: Needs, changed: Fleet, *, request: Request, now: datetime) ->
         return None
     # Karpenter drains a node only when the new one is Ready, so it must stop before the window ends.
     pauses = pauses_between(request.windows_for(needs.current), DEFAULT_POLICY.ready_timeout, now)
-    budgets = [b for b in disruption_of(changed, needs.pool.name).budgets if b != DRIFT_BUDGET]
+    budgets = list(without_drift_block(disruption_of(changed, needs.pool.name).budgets))
     budgets += (each for pause in pauses if (each := budget_for(pause, DRIFTED)) not in budgets)
     if ALWAYS in pauses or len(budgets) > MAX_BUDGETS:
         return None
@@ -145,6 +144,8 @@ def _retire(needs: Needs, changed: Fleet, *, request: Request, now: datetime) ->
         "Let Karpenter empty the NodePool that has a limit of 0. This drifts all its nodes, and allows"
         " their replacement only in the windows"
     )
+    if needs.current and any(each.end > now for each in needs.current.exclusions):
+        purpose += ". Karpenter ignores the policy's exclusions, so wait until they are over"
     # One patch has both parts, so that the nodes never drift without the budgets.
     template = {"metadata": {"annotations": {_RETIRED: names.TRUE}}}
     patch = {"spec": {"disruption": {"budgets": budgets}, "template": template}}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
@@ -20,6 +20,7 @@ from hooks.rotation.policy.schedule import duration_or_none
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
 MORE_HOURS: Final = "To rotate more nodes in time, allow more hours with --days, --start and --end."
+_RETIRING: Final = "If you are retiring the NodePool, leave that to Karpenter."
 _TIMING: Final = SHORT_OF_TIME | {causes.ATTEMPTS_FAILED, Reason.JOB_RUNNING}
 
 
@@ -46,10 +47,12 @@ def find_problems(
     for each in (each for each in needs if not each.is_skipped):
         name = each.pool.name
         problems += _left_out(each, request)
-        if each.left_out == "retired":
-            continue
         late = [(n.cause.code, n) for n in expected.get(name, ()) if n.cause and n.missed]
-        problems += _grouped("expires", name, late)
+        expiring = list(_grouped("expires", name, late))
+        if each.left_out == "retired":
+            problems += (replace(problem, advice=_RETIRING) for problem in expiring)
+            continue
+        problems += expiring
         codes = {code for code, _ in late}
         names = {node.claim.name for _, node in late}
         at_risk = (
@@ -89,8 +92,7 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
     outcome: Outcome = "unchanged" if is_refused else "notRotated"
     if needs.left_out == "retired":
         meaning = "it has a limit of 0, and noderotation cannot move nodes to another NodePool"
-        advice = "If you are retiring the NodePool, leave that to Karpenter."
-        yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, advice)
+        yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, _RETIRING)
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
         meaning = f"with expireAfter: {life}, nodes would expire between two maintenance windows"

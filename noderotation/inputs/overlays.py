@@ -24,7 +24,11 @@ from noderotation.inputs.helm_values import POLICY_FIELDS
 _Key: TypeAlias = tuple[str, str, str, str]
 
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+_HASH: Final = "karpenter.sh/nodepool-hash"
 _POD_OWNERS: Final = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job"})
+_NAMESPACED_KINDS: Final = _POD_OWNERS | {"PodDisruptionBudget", "HorizontalPodAutoscaler"}
+_CLUSTER_GROUPS: Final = frozenset({"karpenter.sh", names.POLICY_GROUP})
+"""The API groups whose objects have no namespace. kubectl ignores one in their manifests."""
 _NODE_CLASS: Final = (
     "The forecast ignores node classes. If the nodes drift, use `plan --new-image`."
 )
@@ -44,24 +48,26 @@ def split_off_manifests(documents: Sequence[Document]) -> tuple[list[Document], 
     dump_files = {each.source for each in documents if is_dump((each,))}
     first_copies: dict[_Key, Document] = {}
     stored = []
-    manifests: list[Document] = []
+    manifests = []
+    added: set[_Key] = set()
     follows_dump = False
     for document in documents:
-        first = first_copies.setdefault(_key_of(document.value), document)
-        if first is document:
-            # A new NodePool or node class changes no node, which deserves a note.
-            kind = str(document.value.get("kind"))
-            is_for_nodes = kind == names.NODEPOOL_KIND or kind.endswith("NodeClass")
-            is_manifest = is_for_nodes and follows_dump and not _uid_of(document)
-            follows_dump |= kind == names.NODEPOOL_KIND and bool(_uid_of(document))
-        else:
-            is_manifest = _changes(first, document, dump_files) or first in manifests
-        if is_manifest:
+        key = _key_of(document.value)
+        first = first_copies.setdefault(key, document)
+        if first is document and follows_dump and not _uid_of(document) and _is_noted(key[1]):
+            added.add(key)
+        follows_dump |= key[1] == names.NODEPOOL_KIND and bool(_uid_of(document))
+        if key in added or (first is not document and _changes(first, document, dump_files)):
             manifests.append(document)
         else:
             stored.append(document)
     stored.sort(key=lambda each: each.value.get("kind") != names.NODEPOOL_KIND)
     return stored, manifests
+
+
+def _is_noted(kind: str) -> bool:
+    """Return whether a new object of this kind is validated, or gets a note if it has no effect."""
+    return kind in {names.NODEPOOL_KIND, *_NAMESPACED_KINDS} or kind.endswith("NodeClass")
 
 
 def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
@@ -79,8 +85,13 @@ def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
 def _is_edited_copy(first: Json, later: Json) -> bool:
     """Return whether a dumped object was edited by hand. The API server would have raised its generation."""
     old, new = (mapping_at(each, "metadata").get("generation") for each in (first, later))
+    # Karpenter would also have renewed its hash, which a server-side dry run does not do.
+    hashes = [
+        text_at(mapping_at(each, "metadata"), "annotations", _HASH) for each in (first, later)
+    ]
+    is_unprocessed = old == new or (all(hashes) and hashes[0] == hashes[1])
     is_configuration = first.get("kind") not in {"Pod", "Node", names.NODECLAIM_KIND}
-    return is_configuration and old == new and first.get("spec") != later.get("spec")
+    return is_configuration and is_unprocessed and first.get("spec") != later.get("spec")
 
 
 def _require_same_cluster(first: Document, later: Document) -> None:
@@ -145,44 +156,61 @@ class Overlays:
             self._drifted[pool].add(text_at(claim, "metadata", "name"))
 
     def new_objects(self) -> list[Document]:
-        """Return the manifests for which :meth:`apply` has seen no object."""
-        return [
+        """Return the manifests for which :meth:`apply` has seen no object, and validate them."""
+        added = [
             manifest
             for key, manifests in self._manifests.items()
             if key not in self._applied
             for manifest in manifests
         ]
+        for manifest in added:
+            # An invalid new NodePool or policy becomes a finding instead.
+            if manifest.value.get("kind") in _NAMESPACED_KINDS:
+                reactions.validate(None, manifest)
+        return added
 
     def notes(self) -> Iterator[Note]:
-        """Yield what each manifest changes, and what follows from that."""
-        for (_, kind, _, name), (old, new) in self._applied.items():
-            changes = list(_differences(old, new.value))
-            if not changes:
-                text = f"{new.source} changes nothing in {kind} {name}."
-            else:
-                text = f"{new.source} changes {kind} {name}: {format_name_list(changes, 3)}."
-            if kind == names.NODEPOOL_KIND and (count := len(self._drifted.get(name, ()))):
-                text += f" That drifts {counted(count, 'node')}."
-            if kind in _POD_OWNERS and changes:
-                text += " The forecast does not add, remove or restart its Pods."
-            if kind.endswith("NodeClass") and changes:
-                text += f" {_NODE_CLASS}"
-            if _uid_of(self._manifests[_key_of(old)][-1]):
-                text += f" The last copy of each {kind} is used."
-            yield Note(text, topic="overlay")
-        for new in self.new_objects():
-            _, kind, _, name = _key_of(new.value)
-            if kind == names.NODEPOOL_KIND:
-                text = f"{new.source} adds NodePool {name}, which has no nodes in the forecast."
-                yield Note(text, topic="overlay")
-            elif kind.endswith("NodeClass"):
-                yield Note(f"{new.source} has the {kind} {name}. {_NODE_CLASS}", topic="overlay")
+        """Return what each manifest changes, and what follows from that."""
+        texts = [self._describe_change(key, *change) for key, change in self._applied.items()]
+        texts += filter(None, map(_describe_new_object, self.new_objects()))
+        return (Note(text, topic="overlay") for text in texts)
+
+    def _describe_change(self, key: _Key, old: Json, new: Document) -> str:
+        _, kind, _, name = key
+        changes = list(_differences(old, new.value))
+        if not changes:
+            text = f"{new.source} changes nothing in {kind} {name}."
+        else:
+            text = f"{new.source} changes {kind} {name}: {format_name_list(changes, 3)}."
+        if kind == names.NODEPOOL_KIND and (count := len(self._drifted.get(name, ()))):
+            text += f" That drifts {counted(count, 'node')}."
+        if kind == names.NODEPOOL_KIND and reactions.unblocks_drift(old, new.value):
+            text += " It removes the disruption budget that blocks drift."
+        if kind in _POD_OWNERS and changes:
+            text += " The forecast does not add, remove or restart its Pods."
+        if kind.endswith("NodeClass") and changes:
+            text += f" {_NODE_CLASS}"
+        if _uid_of(self._manifests[key][-1]):
+            text += f" The last copy of each {kind} is used."
+        return text
+
+
+def _describe_new_object(new: Document) -> str | None:
+    """Return why the forecast does not show an added object's effect, or None if it does."""
+    _, kind, _, name = _key_of(new.value)
+    if kind in _NAMESPACED_KINDS and not text_at(new.value, "metadata", "namespace"):
+        return f"In {new.source}, {kind} {name} has no effect. Give it a metadata.namespace."
+    if kind == names.NODEPOOL_KIND:
+        return f"{new.source} adds NodePool {name}, which has no nodes in the forecast."
+    if kind.endswith("NodeClass"):
+        return f"{new.source} has the {kind} {name}. {_NODE_CLASS}"
+    return None
 
 
 def _key_of(value: Json) -> _Key:
     group = str(value.get("apiVersion")).rpartition("/")[0]
-    namespace = text_at(value, "metadata", "namespace") or "default"
-    return group, str(value.get("kind")), namespace, text_at(value, "metadata", "name")
+    namespace = "" if group in _CLUSTER_GROUPS else text_at(value, "metadata", "namespace")
+    return group, str(value.get("kind")), namespace or "default", text_at(value, "metadata", "name")
 
 
 def _uid_of(document: Document) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from math import ceil
 from typing import Final
@@ -26,24 +26,49 @@ _PDB: Final = "PodDisruptionBudget"
 _PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")
 _DURATIONS: Final = ("expireAfter", "terminationGracePeriod")
 _MAX_PERCENTAGE: Final = 100
+_AUTOSCALER: Final = "HorizontalPodAutoscaler"
+_EFFECTS: Final = ("NoSchedule", "PreferNoSchedule", "NoExecute")
+_SCALED: Final[Mapping[str, range | tuple[str, ...]]] = {
+    "apiVersion": ("apps/v1",),
+    "spec.replicas": range(2**31),
+}
+_LIMITS: Final[Mapping[str, Mapping[str, range | tuple[str, ...]]]] = {
+    names.NODEPOOL_KIND: {
+        "spec.weight": range(1, 101),
+        "spec.disruption.consolidationPolicy": (
+            "WhenEmpty",
+            "WhenEmptyOrUnderutilized",
+            "Balanced",
+        ),
+        "spec.disruption.budgets.reasons": ("Drifted", "Empty", "Underutilized", "Unhealthy"),
+        "spec.template.spec.taints.effect": _EFFECTS,
+        "spec.template.spec.startupTaints.effect": _EFFECTS,
+    },
+    "Deployment": _SCALED,
+    "StatefulSet": _SCALED,
+    _PDB: {"apiVersion": ("policy/v1",)},
+    _AUTOSCALER: {"apiVersion": ("autoscaling/v2", "autoscaling/v1")},
+}
+"""The values that the API server accepts in some fields, by kind and path."""
 
 
-def validate(old: Json, new: Document) -> None:
-    """Raise InputError if the change from ``old`` makes the object invalid."""
-    kind = str(old.get("kind"))
-    if kind in {"Deployment", "StatefulSet"}:
+def validate(old: Json | None, new: Document) -> None:
+    """Raise InputError if the manifest makes the ``old`` object invalid, or for None, adds an invalid one."""
+    kind = str(new.value.get("kind"))
+    if old is not None and kind in {"Deployment", "StatefulSet"}:
         parse_document(partial(parse_controller, kind), new)
-    known = set(_problems(old))
+    known = set(_problems(old or {}))
     problems = [each for each in _problems(new.value) if each not in known]
-    if kind == names.NODEPOOL_KIND:
+    if old is not None and kind == names.NODEPOOL_KIND:
         problems += _forbidden_changes(old, new.value)
     if problems:
-        name = text_at(old, "metadata", "name")
+        name = text_at(new.value, "metadata", "name")
         raise InputError(f"{new.source}: {kind} {name} would be invalid. {' '.join(problems[:3])}")
 
 
 def _problems(value: Json) -> Iterator[str]:
     kind = value.get("kind")
+    yield from _value_problems(value)
     if kind == names.NODEPOOL_KIND:
         yield from (finding.message for finding in parse_nodepool_file(value).findings)
         if problem := drift_budgets_of(parse_disruption(value)).problem:
@@ -54,12 +79,45 @@ def _problems(value: Json) -> Iterator[str]:
         yield from _pdb_problems(mapping_at(value, "spec"))
 
 
+def _value_problems(value: Json) -> Iterator[str]:
+    """Yield a sentence for each field that the forecast does not parse strictly, and that is out of range."""
+    limits = _LIMITS.get(str(value.get("kind")), {})
+    most = mapping_at(value, "spec").get("maxReplicas")
+    if value.get("kind") == _AUTOSCALER and isinstance(most, int):
+        limits = {**limits, "spec.minReplicas": range(most + 1)}
+    for path, allowed in limits.items():
+        for found in _values_at(value, path.split(".")):
+            if isinstance(allowed, range) and not (type(found) is int and found in allowed):
+                wanted = f"a number from {allowed.start} to {allowed.stop - 1}"
+                yield f"{path} is {format_value(found)}. Write {wanted}."
+            elif isinstance(allowed, tuple) and found not in allowed:
+                yield f"{path} is {format_value(found)}. Write {' or '.join(allowed)}."
+
+
+def _values_at(value: object, path: Sequence[str]) -> Iterator[object]:
+    """Yield the values at a path, which leads through every item of a list."""
+    if isinstance(value, list):
+        for item in value:
+            yield from _values_at(item, path)
+    elif value is not None and not path:
+        yield value
+    elif isinstance(value, dict):
+        yield from _values_at(value.get(path[0]), path[1:])
+
+
 def _forbidden_changes(old: Json, new: Json) -> Iterator[str]:
     for key in ("nodeClassRef", "requirements"):
         if key in _template_spec(old) and key not in _template_spec(new):
             yield (
                 f"spec.template.spec.{key} is required, but kubectl apply would remove it. Write the"
                 " NodePool's whole manifest."
+            )
+    for key in ("group", "kind"):
+        before, after = (text_at(_template_spec(each), "nodeClassRef", key) for each in (old, new))
+        if before and after and before != after:
+            yield (
+                f"spec.template.spec.nodeClassRef.{key} is {format_value(after)}, but cannot be changed."
+                f" Write {before}, or create another NodePool."
             )
     replicas = [mapping_at(each, "spec").get("replicas") for each in (old, new)]
     if replicas.count(None) == 1:
@@ -111,6 +169,12 @@ def _pdb_status(old: Json, spec: Json) -> Json | None:
     return {**status, "desiredHealthy": desired, "disruptionsAllowed": max(healthy - desired, 0)}
 
 
+def unblocks_drift(old_pool: Json, new_pool: Json) -> bool:
+    """Return whether the change lets Karpenter replace Drifted nodes, which its budgets have blocked."""
+    before, after = (parse_nodepool_file(pool).pool.drift_is_held for pool in (old_pool, new_pool))
+    return before and not after
+
+
 def drifts(claim: Json, old_pool: Json, new_pool: Json) -> bool:
     """Return whether Karpenter marks the NodeClaim as Drifted when its NodePool is changed."""
     if _hashed_fields(old_pool) != _hashed_fields(new_pool):
@@ -135,7 +199,10 @@ def _hashed_fields(pool: Json) -> object:
     for key in _DURATIONS:
         if key in spec:
             spec[key] = repr(parse_karpenter_duration(str(spec[key])))
-    return _significant({**template, "spec": spec})
+    # A label with an empty value counts, unlike an empty field.
+    meta = mapping_at(template, "metadata")
+    entries = [mapping_at(meta, key) for key in ("labels", "annotations")]
+    return _significant(spec), entries
 
 
 def _significant(value: object) -> object:

@@ -122,7 +122,8 @@ class SnapshotBuilder:
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
             self._by_kind[f"{kind} limit"][key] = limit
         if kind == "PodDisruptionBudget":
-            self._by_kind["has status"][key] = bool(value.get("status"))
+            # `kubectl create --dry-run` writes a status of zeros.
+            self._by_kind["has status"][key] = any(mapping_at(value, "status").values())
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
             self._by_kind[kind][key] = controller
         elif type_key in _PARSERS:

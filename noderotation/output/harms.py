@@ -72,6 +72,11 @@ def harms_of_workload(report: Report, workload: Workload) -> list[Harm]:
     # The outages above are the single replicas that really go down.
     covered = {SINGLE_REPLICA, *(_BLOCKING_CODES if is_blocking else ())}
     harms += (harm for harm in _pod_warnings(report, pods) if harm.code not in covered)
+    # The next image drains even a node that never expires.
+    if not report.comparison.expected.moves[workload]:
+        for risk in pod_risks.dormant_risks(report.fleet, workload, report.comparison):
+            case = describe_risk(risk, report.zone_of(risk.claim.pool))
+            harms.append(_harm(risk.code, case, _risk_advice(report, risk)))
     first_by_code = {harm.code: harm for harm in reversed(harms)}
     return sorted(first_by_code.values(), key=seriousness)
 
@@ -183,9 +188,9 @@ def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterat
     """Yield the warnings about all Pods, or about those with the given ``namespace/name``."""
     for risk in report.risks:
         if pods is None or risk.pod.key in pods:
-            meaning, advice = pod_risks.EXPLANATIONS[risk.code]
+            meaning = pod_risks.EXPLANATIONS[risk.code][0]
             case = describe_risk(risk, report.zone_of(risk.claim.pool))
-            advice = with_template_warning(advice, report.fleet.node_pools[risk.claim.pool])
+            advice = _risk_advice(report, risk)
             yield _harm(risk.code, f"{case} {meaning.sentence}" if pods is None else case, advice)
     for pool in report.plan.pools:
         for each in pool.obstacles:
@@ -194,6 +199,12 @@ def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterat
                 if pods is not None and each.detail:
                     message += f" {causes.with_period(each.detail)}"
                 yield _harm(each.code, message, with_template_warning(each.advice, pool.pool))
+
+
+def _risk_advice(report: Report, risk: pod_risks.PodRisk) -> str:
+    advice = pod_risks.EXPLANATIONS[risk.code][1]
+    pool = report.fleet.node_pools.get(risk.claim.pool)
+    return advice if pool is None else with_template_warning(advice, pool)
 
 
 def _warnings(report: Report) -> Iterator[Harm]:

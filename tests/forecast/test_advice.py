@@ -21,6 +21,7 @@ from tests.forecast.dumps import (
     pool,
     run,
 )
+from tests.forecast.test_safety import job_pod
 from tests.forecast.test_suggest import drifted, limited, nodes, prose, suggested
 from tests.forecast.test_suggest_no_worse import HOLD, follow, named, specs
 from tests.support.mergepatch import merged
@@ -193,6 +194,42 @@ def test_a_retired_nodepool_keeps_its_limit_of_zero(existing: list[Object]) -> N
     for command in ("check", "plan --all") if existing else ():
         text = said(command, *world)
         assert ("cannot move nodes to another NodePool" in text, "Raise" in text) == (True, False)
+
+
+def test_the_nodes_of_a_retired_nodepool_count_as_expiring() -> None:
+    summary = suggested(policy(), limited("api", 2, -8), *nodes(2, "100h"), pool("new"))["summary"]
+    assert summary["missed"] == summary["missedWithoutChanges"] > 0
+
+
+@pytest.mark.parametrize(
+    ("block", "rest"),
+    [(HOLD, []), ({"nodes": "0%"}, [{"nodes": "0", "reasons": ["Empty", "Underutilized"]}])],
+)
+def test_retiring_lifts_only_the_block_on_drift(block: Object, rest: list[Object]) -> None:
+    made = merged(limited("api", 2, -8), {"spec": {"disruption": {"budgets": [block]}}})
+    (change,) = suggested(made, *nodes(2, "100h"))["nodePoolChanges"]
+    assert change["patch"]["spec"]["disruption"]["budgets"][:-1] == rest
+
+
+@pytest.mark.parametrize("inactive", ["dryRun", "suspend"])
+def test_no_limit_is_raised_while_it_alone_blocks_drift(inactive: str) -> None:
+    stopped = merged(policy(), {"spec": {inactive: True}})
+    world = stopped, limited("api", 2, -4), *map(drifted, nodes(2, "300h"))
+    assert suggested(*world)["nodePoolChanges"] == []
+
+
+def test_a_protected_job_does_not_make_other_nodepools_rotate_far_too_often() -> None:
+    batch = pool("batch"), node("b", "200h", of="batch"), job_pod("b", "true", ran="5h")
+    general = (node(f"api-{n}", f"{40 + 15 * n}h") for n in range(18))
+    result = suggested(pool(), *general, *batch)
+    before, after = (result["comparison"][key]["drains"] for key in ("withoutChanges", "suggested"))
+    assert after < 1.5 * before
+
+
+def test_the_time_for_a_new_image_leaves_out_the_blocked_nodes() -> None:
+    world = policy(rotateDrifted=True), pool(disruption=NO_DRIFT), *nodes(3, "300h")
+    text = said("plan --new-image", *world, pod("db", "api-0", KEPT))
+    assert "rotates them within 2h40m, apart from 1 with blocked Pods" in text
 
 
 def scaled(fewest: int, **limit: object) -> list[Object]:

@@ -50,8 +50,8 @@ def ask(flags: str, *objects: Object) -> tuple[int, str]:
 @pytest.mark.parametrize(
     ("flags", "status", "beginning"),
     [
-        ("--pool api", 0, "1 workload will go down in the next 3d, against 1 with Karpenter alone"),
-        ("--pool db", 1, "1 node will expire before being rotated."),
+        ("--pool api", 0, "No workload will go down in the next 3d, against 1 with Karpenter"),
+        ("--pool db", 1, "1 workload will go down in the next 3d, against 1 with Karpenter"),
         (
             "--next-window",
             0,

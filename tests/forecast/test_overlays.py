@@ -105,6 +105,8 @@ def allowing(*values: str) -> Object:
         (allowing("arm64"), ["a"]),
         (template(terminationGracePeriod=None), ["a", "b"]),
         (edit(pool(), template={"metadata": {"labels": {"team": "x"}}}), ["a", "b"]),
+        (edit(pool(), template={"metadata": {"labels": {"worker": ""}}}), ["a", "b"]),
+        (merged(pool(life="48h"), {"metadata": {"namespace": "karpenter"}}), ["a", "b"]),
         (stored(pool(life="48h")), ["a", "b"]),
     ],
 )
@@ -128,6 +130,7 @@ def test_an_omitted_field_is_removed_only_if_kubectl_apply_has_set_it(*, applied
     old = stored(pool(disruption=NO_DRIFT), applied=applied)
     plan = planned(old, *NODES, pool(life="48h"))
     assert all(each["start"] for each in plan["karpenterAlone"]["drifted"]) is applied
+    assert ("removes the disruption budget that blocks drift" in str(plan["notes"])) is applied
 
 
 def test_a_whole_policy_replaces_the_stored_one_and_a_part_is_merged() -> None:
@@ -174,6 +177,12 @@ def test_a_new_pdb_that_needs_all_pods_blocks_the_drain() -> None:
         (edit(pool(), replicas=3), "spec.replicas", "3"),
         (edit(pool(), disruption={"budgets": [{"nodes": "few"}]}), "budgets[0]", '"few"'),
         (template(nodeClassRef=None), "spec.template.spec.nodeClassRef", "is required"),
+        (edit(pool(), disruption={"budgets": [{"reasons": ["Drift"]}]}), "reasons", "'Drift'"),
+        (edit(pool(), weight=500), "spec.weight", "500"),
+        (template(nodeClassRef={"kind": "NodeClass"}), "nodeClassRef.kind", "'NodeClass'"),
+        (budget("web") | {"apiVersion": "policy/v1beta1"}, "apiVersion", "'policy/v1beta1'"),
+        (edit(budget("new"), maxUnavailable="abc"), "spec.maxUnavailable", "'abc'"),
+        (edit(deployment("web"), replicas=-3), "spec.replicas", "-3"),
         (edit(policy(), surge={"parallelism": 0}), "spec.surge.parallelism", "0"),
         (edit(budget("web"), minAvailable=1), "spec.maxUnavailable", "is 0"),
         (edit(budget("web"), maxUnavailable="one"), "spec.maxUnavailable", "'one'"),
@@ -189,6 +198,12 @@ def test_an_invalid_result_is_refused(
     assert all(part in said(done) for part in ("edit.json", field, value)), done.output
 
 
+def test_the_status_of_zeros_that_kubectl_create_writes_is_ignored() -> None:
+    new = budget("web", 1) | {"status": {"currentHealthy": 0, "disruptionsAllowed": 0}}
+    plan = planned(pool(), node("a", "40h"), pod("web", "a"), pod("web", "b"), new)
+    assert plan["comparison"]["total"]["karpenterAlone"]["blockedDrains"] == 0
+
+
 def test_check_still_reports_an_invalid_policy_as_a_finding() -> None:
     done = run("check", stored(policy()), pool(), policy(minRotationChances="two"))
     assert (done.exit_code, "PolicyInvalid" in done.stdout) == (1, True)
@@ -199,7 +214,9 @@ def test_a_manifest_that_changes_no_node_is_pointed_out() -> None:
         "apiVersion": "karpenter.k8s.aws/v1",
         "kind": "EC2NodeClass",
     }
-    notes = " ".join(planned(*CLUSTER, pool("apu"), node_class)["notes"])
+    nowhere = budget("web") | {"metadata": {"name": "web"}}
+    notes = " ".join(planned(*CLUSTER, pool("apu"), node_class, nowhere)["notes"])
+    assert "PodDisruptionBudget web has no effect. Give it a metadata.namespace." in notes
     assert "adds NodePool apu, which has no nodes" in notes
     assert "If the nodes drift, use `plan --new-image`" in notes
 

@@ -281,12 +281,13 @@ def test_long_lived_nodes_are_tested_for_a_whole_life_beside_short_lived_ones() 
     ]
     result = suggested(*slow, *brief, flags=HOUR)
     assert [each["until"] for each in result["nodePools"]] == [at("744h"), at("8784h")]
-    assert (settings(result)[0]["rotateAhead"], result["summary"]["missed"]) == (True, 0)
+    rotates_ahead = result["policies"][0]["spec"]["rotateAhead"]
+    assert (rotates_ahead, result["summary"]["missed"]) == (True, 0)
 
 
 def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() -> None:
     advice, flags = (
-        "To rotate api a window later (33% less often), raise expireAfter to 342h.",
+        "To rotate api a window later (33% less often), raise expireAfter to 342h. That drifts its nodes.",
         "--days Wed,Sat",
     )
     assert f"ageThreshold: calendar # {advice}" in run(f"suggest {flags}", pool()).stdout
@@ -298,7 +299,7 @@ def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.Mon
     monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())
     assert len(done.stderr.splitlines()) <= 24, done.stderr
-    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
+    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 3
 
 
 @pytest.fixture
@@ -308,14 +309,17 @@ def terminal(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("terminal")
-def test_a_large_fleet_fits_on_one_screen() -> None:
+def test_a_narrow_terminal_gets_a_shorter_summary(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "64")
     done = run("suggest", *large_fleet())
-    assert len(done.stderr.splitlines()) <= 24, done.output
-    assert done.output.endswith(done.stderr)
-    said = done.stderr.replace("\n#  ", "")
+    # The line that shows the progress is overwritten after each carriage return.
+    summary = done.stderr.rpartition("\r")[2]
+    assert done.stderr.count("\n") <= 24, done.output
+    assert done.output.endswith(summary)
+    said = summary.replace("\n#  ", "")
     assert "# With these policies and the required steps, 1 node will expire" in said
     for part in (
-        "force-delete",
+        "Block Karpenter's drift",
         "Nodes replaced 310 -> ",
         "evictions",
         "node-hours",

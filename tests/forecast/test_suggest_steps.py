@@ -136,7 +136,9 @@ def test_no_step_makes_karpenter_drain_a_node_outside_a_window(seed: int) -> Non
         for name in pools:
             a_pool(stage, name, chance)
         skip_to(stage, stage.now() + chance.randrange(120, 600) * MINUTE)
-        opens = (stage.now() + chance.randrange(4, 12) * HOUR).replace(minute=0, second=0)
+        opens = (stage.now() + chance.randrange(4, 12) * HOUR).replace(
+            minute=0, second=0, microsecond=0
+        )
         if chance.random() < 0.25:
             window = {"timezone": "UTC", "days": ["Sun"], "start": "01:00", "end": "02:00"}
             stage.api.apply_objects(policy("w0", maintenanceWindows=[window], minRotationChances=1))

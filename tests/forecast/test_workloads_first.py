@@ -59,6 +59,16 @@ def test_a_namespace_gets_all_its_changes_and_no_others() -> None:
     assert [each["code"] for each in changes] == ["DrainForced", "SingleReplica"]
 
 
+def test_a_namespace_on_nodes_that_never_expire_gets_its_list_too() -> None:
+    forever = node("a", "300h", grace=None)
+    forever["items"][0]["spec"]["expireAfter"] = "Never"
+    strict = pod("ledger", "a"), pod("ledger", "b"), budget("ledger")
+    world = pool(life="Never"), forever, DATABASE, pod("till", "a"), *strict
+    changes = json.loads(run("plan -n shop -o json", *world).stdout)["selection"]["changes"]
+    codes = {each["code"] for each in changes}
+    assert codes == {"DrainCannotEnd", "SingleReplica", "SingleStatefulPod"}
+
+
 def test_the_exit_status_depends_only_on_the_nodes_of_the_namespace() -> None:
     doomed = node("c", "1h"), in_namespace(pod("till", "c"), "other")
     statuses = [

@@ -49,6 +49,8 @@ class Reader:
         commands = commands.replace(
             "noderotation doctor", "noderotation doctor -o json >doctor || :"
         )
+        # The logs would come from a kubelet, and this cluster has none.
+        commands = commands.replace("--tail=-1", "--tail=-1 || :")
         output = self.user.run(f"{{\n{commands}}} 2>&1")
         if "doctor" in commands:
             checks = json.loads(self.user.run("cat doctor"))["checks"]

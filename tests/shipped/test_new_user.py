@@ -79,6 +79,9 @@ class Trial:
         (old,) = self.world.claims()
         self.hold(held=True)
         wait_until("the quota is in force", self.is_held, LONGEST)
+        # The only node is new, so its move would wait for the canary's whole soak.
+        quick = json.dumps({"spec": {"safety": {"canarySoak": "5s"}}})
+        self.user.run(f"kubectl patch {POLICY} --type=merge --patch '{quick}'")
         self.user.follow(START, "See a rotation now")
         wait_until("a cordon", lambda: "unschedulable" in self.world.node_of(old)["spec"], LONGEST)
         return old

@@ -27,6 +27,10 @@ KNOWN_BREACHES: Mapping[tuple[str, int], KnownFailure] = {
         "The image is repaired in the same window, and the trial replaces the faulty new node at once.",
         "timing: NodeClaim ",
     ),
+    ("recommended", 4026): KnownFailure(
+        "The node waits for Jobs in its last window, and its move then goes back from a deleted tag.",
+        "expired: NodeClaim ",
+    ),
 }
 """The only breach that each of these clusters may have, by the variant's name and the seed."""
 

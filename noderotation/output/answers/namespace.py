@@ -17,7 +17,7 @@ def one_namespace(report: Report, namespace: str) -> Iterator[Block]:
     """Yield the answer to ``--namespace``. The list is never cut, because a team works through all of it."""
     workloads = _workloads_of(report, namespace)
     if not workloads:
-        yield f"Namespace {namespace} is not affected, because none of its Pods is on a node of Karpenter."
+        yield f"Namespace {namespace} is not affected, because no drain moves one of its Pods."
         return
     harms = [(each, harm) for each in workloads for harm in harms_of_workload(report, each)]
     troubled = len({workload for workload, _ in harms})
@@ -28,10 +28,11 @@ def one_namespace(report: Report, namespace: str) -> Iterator[Block]:
     )
     by_advice = defaultdict(list)
     for _, harm in sorted(harms, key=lambda each: seriousness(each[1])):
-        by_advice[harm.code, harm.advice].append(f"- {harm.message}")
+        by_advice[harm.code, harm.advice].append(harm.message)
     for (code, advice), cases in by_advice.items():
         yield GAP
-        yield Items("finding", [f"{code}:", *cases, advice], required=len(cases) + 2)
+        rows = [*cases, f"{advice.removesuffix('.')} ({code})."]
+        yield Items("finding", rows, required=len(rows))
     yield GAP
     yield parts.fatal_findings(report)
     yield from parts.note_lists(report)

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from hooks import names
 from hooks.rotation.reports.pool_warnings import MAX_SHORT_LEAD_EVENTS
 from tests.rotation.reports.test_gauges import decided
 from tests.support.scene import idle, where
-from tests.support.world import World, nodeclaim, policy
+from tests.support.world import World, nodeclaim, nodepool, policy
 
 
 def _events(world: World) -> dict[str, list[str]]:
@@ -56,3 +59,39 @@ def test_of_a_crowd_with_short_leads_the_first_hundred_by_deadline_are_told() ->
     expected = [f"brief-{number:03}" for number in range(149, 49, -1)]
     assert ([event.regarding for event in told], MAX_SHORT_LEAD_EVENTS) == (expected, 100)
     assert decided(world).figures.short_lead == 150
+
+
+def _with_drift(*drifted: str, budget: str = "0", **spec: Any) -> World:
+    world = idle(**spec)
+    world.pool = nodepool(disruption={"budgets": [{"nodes": budget, "reasons": ["Drifted"]}]})
+    for claim in world.claims:
+        if claim["metadata"]["name"] in drifted:
+            condition = {"type": "Drifted", "status": "True"}
+            claim["status"]["conditions"].append(condition)
+    return world
+
+
+def test_drifted_nodes_that_nothing_replaces_get_one_warning_for_each_wave() -> None:
+    (event,) = (
+        each
+        for each in decided(_with_drift("old", "young")).events
+        if each.reason == "DriftedNodesStay"
+    )
+    assert event.note.startswith("NodeClaim young is Drifted. Nothing replaces")
+    assert _events(_with_drift("young"))["DriftedNodesStay"] == [event.name]
+    assert _events(_with_drift("old"))["DriftedNodesStay"] != [event.name]
+
+
+@pytest.mark.parametrize(
+    "world",
+    [_with_drift(), _with_drift("young", budget="1"), _with_drift("young", rotateDrifted=True)],
+    ids=["nothing has drifted", "Karpenter replaces it", "noderotation replaces it"],
+)
+def test_no_warning_about_drift_is_needed(world: World) -> None:
+    assert "DriftedNodesStay" not in _events(world)
+
+
+def test_a_drifted_node_whose_rotation_was_requested_does_not_stay() -> None:
+    world = _with_drift("young")
+    world.claims[1]["metadata"].setdefault("annotations", {})[names.DUE] = "true"
+    assert "DriftedNodesStay" not in _events(world)
