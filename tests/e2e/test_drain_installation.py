@@ -22,6 +22,7 @@ import yaml
 
 from hooks import names
 from hooks.drain.consequences import MESSAGE_PREFIX
+from tests.cluster.kubeconfigs import after_context
 from tests.e2e.admission_server import DENIAL, Noted, noting
 from tests.e2e.api import Object
 from tests.e2e.control_plane import ControlPlane
@@ -82,7 +83,7 @@ class Shell:
     def quietly(self, block: str) -> str:
         """The same; neither an error nor a warning is expected of any."""
         done = self.run(f"set -e\n{block}")
-        assert (done.returncode, done.stderr) == (0, ""), block + done.stderr
+        assert (done.returncode, after_context(done.stderr)) == (0, ""), block + done.stderr
         return done.stdout
 
 
