@@ -7,7 +7,6 @@ and a node that a rotation creates also expires at that time of day.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from math import ceil
 from typing import NamedTuple
 
 from forecast.model.fleet import Fleet
@@ -52,6 +51,5 @@ def scaled_budgets(fleet: Fleet, replicas: Replicas) -> Iterator[ScaledBudget]:
         if autoscaler.min_replicas == 1 and fleet.graceful_drain:
             continue
         fewest = autoscaler.min_replicas
-        required = budget.min_pods or ceil(fewest * budget.min_percentage / 100)
-        if required >= fewest > 0:
+        if budget.min_available_of(fewest) >= fewest > 0:
             yield ScaledBudget(workload, replica, budget, autoscaler)

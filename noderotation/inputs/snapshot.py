@@ -11,7 +11,6 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
-from math import ceil
 from typing import Any, Final
 
 from forecast.inputs import Inputs, Note
@@ -36,8 +35,7 @@ from noderotation.inputs.drain_objects import DrainObjects
 def _with_status(budget: Budget, pods: PodIndex) -> Budget:
     """Return a PodDisruptionBudget from a manifest, with the status that it has if its Pods are healthy."""
     count = 0 if budget.selector is None else len(pods.active(budget.namespace, budget.selector))
-    required = budget.min_pods or ceil(count * budget.min_percentage / 100)
-    never_allows = budget.never_allows or required >= count > 0
+    never_allows = budget.never_allows or budget.min_available_of(count) >= count > 0
     allowed = 0 if never_allows else 1
     return replace(budget, expected=count, allowed=allowed, never_allows=never_allows, stale=False)
 

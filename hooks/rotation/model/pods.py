@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from math import ceil
 from typing import Final, NamedTuple
 
 from hooks import names
@@ -352,6 +353,10 @@ class Budget:
     def key(self) -> str:
         """The PDB's namespace and name, as ``namespace/name``."""
         return f"{self.namespace}/{self.name}"
+
+    def min_available_of(self, count: int) -> int:
+        """Return how many of ``count`` Pods ``spec.minAvailable`` requires, or 0 if it is not set."""
+        return self.min_pods or ceil(count * self.min_percentage / 100)
 
 
 def pdb_selects_pod(budget: Budget, pod: Pod) -> bool:
