@@ -68,8 +68,8 @@ def deliver(receiver: Receiver, message: Message | None) -> None:
     where = f"line {receiver.line} of the file"
     if not client.add(receiver.url):
         raise ReceiverError(
-            f"The URL in {where} is not valid for Apprise. Write a URL such as json://HOST/PATH or"
-            " slack://TOKEN_A/TOKEN_B/TOKEN_C."
+            f"The URL in {where} is not valid for Apprise. Write a URL such as jsons://HOST/PATH, or"
+            " paste the URL of a Slack webhook."
         )
     if message is None:
         return

@@ -15,7 +15,7 @@ import click
 from hooks import names
 from hooks.cluster.dry_run import DryRunClient
 from hooks.prometheus import Prometheus
-from hooks.settings import parse_prometheus_url
+from hooks.setting_values import parse_prometheus_url
 from noderotation.console import print_result, print_text
 from noderotation.doctor.checks import run_checks
 from noderotation.doctor.installation import Installation

@@ -24,6 +24,7 @@ from hooks.protocol.query_response import parse_query_response
 from hooks.rotation.model.holds import HoldQuery, QueryResult
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.setting_values import parse_prometheus_url
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 
@@ -87,7 +88,7 @@ def _check(
 
 def _address_of_server(installation: Installation, own: Prometheus) -> str:
     try:
-        return settings.parse_prometheus_url(installation.require_hook_server().setting(_URL))
+        return parse_prometheus_url(installation.require_hook_server().setting(_URL))
     except ValueError as error:
         raise CannotCheck(f"{_URL.variable} {error}.", "Correct the setting.") from error
     except CannotCheck:
