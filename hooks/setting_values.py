@@ -24,6 +24,8 @@ WRITE_DEADLINE_MARGIN: Final = timedelta(seconds=2)
 A write sent in this period might take effect after the next sync has started.
 """
 MAX_BODY_LIMIT: Final = 2**31 - 1
+MAX_THREADS: Final = 256
+MAX_RECORDS: Final = 50_000
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 METRICS_PORT: Final = 8080
 """The default port of the eviction server's metrics and health endpoints."""
@@ -58,8 +60,7 @@ def _parse_matching(pattern: re.Pattern[str], meaning: str, text: str) -> str:
     return text
 
 
-def parse_count(most: int, digits: int, text: str) -> int:
-    """Parse a whole number from 1 to ``most``."""
+def _parse_count(most: int, digits: int, text: str) -> int:
     if not re.fullmatch("[0-9]+", text) or len(text) > digits or not 1 <= int(text) <= most:
         raise ValueError(f"must be a whole number from 1 to {most}")
     return int(text)
@@ -110,6 +111,11 @@ def _check_address(text: str) -> None:
     match = _HOST_AND_PORT.fullmatch(text)
     if match is None or not 0 < int(match["port"]) < 2**16:
         raise ValueError('must be an address and a port, like ":8080" or "[::]:8080"')
+
+
+def parse_threads(text: str) -> int:
+    """Parse the number of threads."""
+    return _parse_count(MAX_THREADS, 3, text)
 
 
 def parse_body_limit(text: str) -> int:
@@ -216,6 +222,11 @@ def parse_history_max_age(text: str) -> timedelta:
     if not timedelta(hours=1) <= age <= timedelta(days=3650):
         raise ValueError("must be at least 1h and at most 3650d")
     return age
+
+
+def parse_history_max_records(text: str) -> int:
+    """Parse the number of RotationRecords to keep."""
+    return _parse_count(MAX_RECORDS, 6, text)
 
 
 def parse_prometheus_url(text: str) -> str:

@@ -11,16 +11,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from enum import StrEnum
-from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Final
 
 from hooks import names, setting_values
 from hooks.setting_values import LOG_LEVELS, PREFIX, WRITE_DEADLINE_MARGIN
-
-MAX_THREADS: Final = 256
-MAX_RECORDS: Final = 50_000
 
 
 class Only(StrEnum):
@@ -157,7 +153,7 @@ OPTIONS: Final = (
         "threads",
         "8",
         "The number of requests that the server handles at the same time.",
-        partial(setting_values.parse_count, MAX_THREADS, 3),
+        setting_values.parse_threads,
     ),
     Option(
         "body_limit",
@@ -249,7 +245,7 @@ OPTIONS: Final = (
         "history_max_records",
         "5000",
         "The number of RotationRecords above which the oldest are deleted.",
-        partial(setting_values.parse_count, MAX_RECORDS, 6),
+        setting_values.parse_history_max_records,
     ),
     Option(
         "rollout_timeout",
