@@ -617,7 +617,8 @@ spec:
                           query:
                             description: >-
                               An instant query that returns a series only during an incident, for example
-                              ALERTS{alertstate="firing", severity="critical"}.
+                              ALERTS{alertstate="firing", alertname="ShopDown"}. An alert that always fires
+                              blocks every rotation.
                             type: string
                             maxLength: 4096
                             pattern: ^\s*\S[\s\S]*$

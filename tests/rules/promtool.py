@@ -63,16 +63,20 @@ def promtool(*arguments: str) -> None:
 
 def judge(folder: Path, story: Story, **tests: list[dict[str, Any]]) -> None:
     """Have promtool evaluate the shipped rules on the story, and compare with what is expected."""
-    (folder / "rules.yaml").write_text(json.dumps({"groups": rule_groups()}))
     # Keep only the series that a rule or a test uses, because a history of several days is large.
     asked = json.dumps([rule_groups(), tests])
     series = [one for one in story.series() if one["series"].split("{")[0] in asked]
-    case = {"interval": "1m", "input_series": series, **tests}
+    evaluate(folder, rule_groups(), {"interval": "1m", "input_series": series, **tests})
+
+
+def evaluate(folder: Path, groups: list[dict[str, Any]], case: dict[str, Any]) -> None:
+    """Have promtool run one of its test cases with these groups of rules."""
+    (folder / "rules.yaml").write_text(json.dumps({"groups": groups}))
     whole = {
         "rule_files": ["rules.yaml"],
         "evaluation_interval": "1m",
         # The recording rules come first, because the alerts use their results.
-        "group_eval_order": [group["name"] for group in rule_groups()],
+        "group_eval_order": [group["name"] for group in groups],
         "tests": [case],
     }
     (folder / "test.yaml").write_text(json.dumps(whole))

@@ -14,6 +14,7 @@ import yaml
 from hooks.prometheus import Prometheus
 from hooks.rotation.model.holds import HoldQuery, QueryResult
 from tests.notify.nights import NIGHTLY, THURSDAY, TwoServers, night
+from tests.rules.promtool import evaluate
 from tests.support.real_prometheus import ALERT, CRITICAL_ALERTS, RealPrometheus, real_prometheus
 from tests.twin import catalogue, incidents
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
@@ -55,6 +56,24 @@ def test_the_guides_first_query_finds_only_the_critical_alerts_of_others(
     assert run(prometheus, QUERIES["critical-alerts"]).series.startswith(
         f'ALERTS{{alertname="{ALERT}"'
     )
+
+
+def test_the_guides_first_query_ignores_an_alert_that_always_fires(tmp_path: Path) -> None:
+    rule = {"alert": "Down", "expr": "up == 0", "for": "15m", "labels": {"severity": "critical"}}
+    series = [
+        {"series": 'up{job="scheduler"}', "values": "0x600"},
+        {"series": 'up{job="shop"}', "values": "1x500 0x100"},
+    ]
+    checks = [
+        {
+            "expr": f"sum by (job) ({QUERIES['critical-alerts']})",
+            "eval_time": moment,
+            "exp_samples": [{"labels": f'{{job="{job}"}}', "value": 1} for job in jobs],
+        }
+        for moment, jobs in (("5h", ["scheduler"]), ("7h", []), ("9h", ["shop"]))
+    ]
+    case = {"interval": "1m", "input_series": series, "promql_expr_test": checks}
+    evaluate(tmp_path, [{"name": "others", "rules": [rule]}], case)
 
 
 def test_the_guides_second_query_ignores_nodes_that_start_or_leave(
