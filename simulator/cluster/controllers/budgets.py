@@ -17,7 +17,7 @@ from typing_extensions import override
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.conditions import set_condition
 from simulator.cluster.controllers.intorstring import scaled
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from simulator.cluster.controllers.namespaced import NamespacedController
 from simulator.cluster.controllers.podfacts import is_ready
 from simulator.cluster.objects import (
     controller_ref,
@@ -52,7 +52,7 @@ _SCALABLE: Final = {
 }
 
 
-class Budgets(LevelTriggeredController):
+class Budgets(NamespacedController):
     """Counts the Pods of each budget."""
 
     watches: ClassVar[frozenset[Resource]] = frozenset(
@@ -60,9 +60,9 @@ class Budgets(LevelTriggeredController):
     )
 
     @override
-    def reconcile(self, now: datetime) -> None:
-        for budget in self.store.all(PODDISRUPTIONBUDGETS):
-            pods = covered(budget, self.store.all(PODS, namespace_of(budget)))
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        for budget in self.store.all(PODDISRUPTIONBUDGETS, namespace):
+            pods = covered(budget, self.store.all(PODS, namespace))
             try:
                 expected, desired = _expected(self.store, budget, pods)
             except ValueError as error:

@@ -29,7 +29,7 @@ from simulator.cluster.controllers.deploymentstatus import (
     report,
     times_out_at,
 )
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from simulator.cluster.controllers.namespaced import NamespacedController
 from simulator.cluster.controllers.rollout import (
     DESIRED,
     HASH,
@@ -76,14 +76,14 @@ _NOT_COPIED: Final = frozenset(
 )
 
 
-class Deployments(LevelTriggeredController):
+class Deployments(NamespacedController):
     """Brings each Deployment one step further."""
 
     watches: ClassVar[frozenset[Resource]] = frozenset({DEPLOYMENTS, REPLICASETS, PODS})
 
     @override
-    def reconcile(self, now: datetime) -> None:
-        for deployment in self.store.all(DEPLOYMENTS):
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        for deployment in self.store.all(DEPLOYMENTS, namespace):
             self._note_pause(deployment, now)
             is_rollout = self._act(self._family(deployment), now)
             self._report(deployment, now, is_rollout=is_rollout)

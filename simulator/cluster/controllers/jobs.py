@@ -15,7 +15,7 @@ from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.conditions import is_true
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from simulator.cluster.controllers.namespaced import NamespacedController
 from simulator.cluster.controllers.podfacts import is_active, is_owned_by, is_ready, phase_of
 from simulator.cluster.controllers.replicasets import by_worth
 from simulator.cluster.controllers.template import pod_from
@@ -31,18 +31,20 @@ _COUNTED: Final = "sandbox.noderotation.io/counted"
 """Marks a Pod that ``status.succeeded`` includes. The real controller removes a finalizer instead."""
 
 
-class Jobs(LevelTriggeredController):
+class Jobs(NamespacedController):
     """Creates and deletes the Pods of Jobs, and counts those that have succeeded."""
 
     watches: ClassVar[frozenset[Resource]] = frozenset({JOBS, PODS})
 
     @override
-    def reconcile(self, now: datetime) -> None:
-        for job in self.store.all(JOBS):
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        for job in self.store.all(JOBS, namespace):
             if "selector" not in job["spec"]:
                 self.store.modify(JOBS, namespace_of(job), name_of(job), _generate_selector)
             elif not is_terminating(job) and not is_true(job, "Complete"):
-                pods = [pod for pod in self.store.all(PODS) if is_owned_by(pod, uid_of(job))]
+                pods = [
+                    pod for pod in self.store.all(PODS, namespace) if is_owned_by(pod, uid_of(job))
+                ]
                 self._sync(job, pods, now)
 
     def _sync(self, job: Obj, pods: Sequence[Obj], now: datetime) -> None:

@@ -17,7 +17,7 @@ from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.conditions import condition_of
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from simulator.cluster.controllers.namespaced import NamespacedController
 from simulator.cluster.controllers.podfacts import available_at, is_active, is_ready, phase_of
 from simulator.cluster.controllers.template import pod_from
 from simulator.cluster.objects import (
@@ -44,19 +44,19 @@ _PHASES: Final = {"Pending": 0, "Unknown": 1, "Running": 2}
 _FAILURE: Final = "ReplicaFailure"
 
 
-class ReplicaSets(LevelTriggeredController):
+class ReplicaSets(NamespacedController):
     """Creates and deletes Pods, and counts them."""
 
     watches: ClassVar[frozenset[Resource]] = frozenset({REPLICASETS, PODS})
 
     @override
-    def reconcile(self, now: datetime) -> None:
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
         owned: dict[str, list[Obj]] = {}
-        for pod in self.store.all(PODS):
+        for pod in self.store.all(PODS, namespace):
             owner = controller_ref(pod)
             if owner is not None:
                 owned.setdefault(owner["uid"], []).append(pod)
-        for replica_set in self.store.all(REPLICASETS):
+        for replica_set in self.store.all(REPLICASETS, namespace):
             self._sync(replica_set, owned.get(uid_of(replica_set), []), now)
 
     def _sync(self, replica_set: Obj, pods: Sequence[Obj], now: datetime) -> None:

@@ -16,7 +16,7 @@ from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.intorstring import scaled
-from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
+from simulator.cluster.controllers.namespaced import NamespacedController
 from simulator.cluster.controllers.podfacts import available_at, is_owned_by, is_ready, phase_of
 from simulator.cluster.controllers.template import hash_of, pod_from
 from simulator.cluster.objects import (
@@ -86,14 +86,14 @@ class _Set:
         return since is not None and since <= self.now
 
 
-class StatefulSets(LevelTriggeredController):
+class StatefulSets(NamespacedController):
     """Creates, replaces and deletes the Pods of each set."""
 
     watches: ClassVar[frozenset[Resource]] = frozenset({STATEFULSETS, PODS})
 
     @override
-    def reconcile(self, now: datetime) -> None:
-        for obj in self.store.all(STATEFULSETS):
+    def reconcile_namespace(self, namespace: str, now: datetime) -> None:
+        for obj in self.store.all(STATEFULSETS, namespace):
             revision = f"{name_of(obj)}-{hash_of(obj['spec']['template'])}"
             present = _Set(obj, self._pods(obj), revision, now)
             if not is_terminating(obj) and not self._fill(present) and not self._shrink(present):

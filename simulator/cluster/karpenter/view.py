@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from decimal import Decimal
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from simulator.cluster.karpenter import names
@@ -42,14 +43,14 @@ class Machine:
     pods: tuple[Obj, ...]
     is_given_up: bool
 
-    @property
+    @cached_property
     def provider_id(self) -> str:
         """The instance's ID; of a foreign Node without one, its name."""
         if self.node is not None:
             return provider_id_of(self.node) or name_of(self.node)
         return provider_id_of_claim(self.claim or {})
 
-    @property
+    @cached_property
     def name(self) -> str:
         """The Node's name, once it is registered."""
         return name_of(self._speaker)
@@ -59,7 +60,7 @@ class Machine:
         """The NodePool's name, empty for a foreign Node."""
         return self.labels.get(names.POOL, "")
 
-    @property
+    @cached_property
     def labels(self) -> Mapping[str, str]:
         """The labels; before registration the NodeClaim's."""
         return labels_of(self._speaker)
@@ -79,12 +80,12 @@ class Machine:
         """Whether the Node is known to be the claim's."""
         return self.claim is None or self._node_says(names.REGISTERED_LABEL)
 
-    @property
+    @cached_property
     def is_initialized(self) -> bool:
         """Whether Pods can be expected to run."""
         return self.claim is None or self._node_says(names.INITIALIZED_LABEL)
 
-    @property
+    @cached_property
     def is_leaving(self) -> bool:
         """Whether nothing new should come here, because it is deleted or about to be."""
         if self.is_given_up:
@@ -93,7 +94,7 @@ class Machine:
             return is_terminating(self.claim) or is_true(self.claim, names.INSTANCE_TERMINATING)
         return self.node is not None and is_terminating(self.node)
 
-    @property
+    @cached_property
     def taints(self) -> tuple[Obj, ...]:
         """The taints that last; before initialization those that go away by themselves are left out."""
         if self.claim is None or self.is_initialized:
@@ -107,12 +108,12 @@ class Machine:
             if not is_ephemeral(one) and not any(names.same_taint(one, two) for two in startup)
         )
 
-    @property
+    @cached_property
     def capacity(self) -> Amounts:
         """What the machine counts for against limits."""
         return {**self._amounts("capacity"), **ONE_NODE}
 
-    @property
+    @cached_property
     def allocatable(self) -> Amounts:
         """What Pods can have."""
         return self._amounts("allocatable")
