@@ -22,6 +22,7 @@ from simulator.cluster.karpenter.disruption.budgets import allowances, next_chan
 from simulator.cluster.karpenter.disruption.candidates import Candidate, candidates
 from simulator.cluster.karpenter.disruption.commands import Command, Commands, release
 from simulator.cluster.karpenter.disruption.consolidation import Consolidation, is_sound
+from simulator.cluster.karpenter.disruption.loops import Loops
 from simulator.cluster.karpenter.nodepool.template import disruption_of, spec_of
 from simulator.cluster.karpenter.pods import protected_until
 from simulator.cluster.karpenter.provisioning.claimplan import static_plan
@@ -59,6 +60,7 @@ class Disruption(Reconciler):
         self._plans = plans
         self._commands = commands
         self._consolidation = Consolidation(plans)
+        self._loops = Loops(context)
         self._origin = context.clock.now()
         self._tick: datetime | None = None
         self._considered: tuple[Command, datetime] | None = None
@@ -115,6 +117,7 @@ class Disruption(Reconciler):
                 return True
             return self._commands.start(command, now)
         found = [one for one in graceful if _is_consolidatable(one)]
+        found = [one for one in found if not self._loops.is_futile(one, now)]
         left = self._left(names.UNDERUTILIZED, now)
         command = self._consolidation.several(found, left, now) or self._consolidation.single(
             found, left, now
@@ -152,6 +155,8 @@ class Disruption(Reconciler):
         else:
             is_valid = is_whole and self._consolidation.still_holds(command, now)
         started = is_valid and self._commands.start(replace(command, candidates=chosen), now)
+        if started:
+            self._loops.note(chosen, now)
         self._go_on_at(now if started else next_tick(now, PERIOD, self._origin))
 
     def _empty(self, found: Sequence[Candidate], now: datetime) -> Command | None:
