@@ -18,8 +18,8 @@ from tests.forecast.dumps import node, policy, pool
 from tests.forecast.test_suggest import suggested
 from tests.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
-from tests.twin.drawing import draw_cluster
-from tests.twin.variants import Variant
+from tests.twin.clusters import Group
+from tests.twin.drawing import draw_cluster, group_of
 
 START = "docs/getting-started.md"
 VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
@@ -75,10 +75,11 @@ def test_suggest_starts_from_it() -> None:
     assert values_in(install["message"]) == VALUES
 
 
-def test_the_twins_headline_has_it() -> None:
-    cluster = Variant(recommended=True).applied_to(draw_cluster(2))
+@pytest.mark.parametrize(("seed", "group"), [(2, Group.INCIDENTS), (3, Group.ORDINARY)])
+def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
+    cluster = draw_cluster(seed)
+    assert group_of(seed) is group
     assert cluster.features == RECOMMENDED_SPEC
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
     measurements = (ROOT / "docs" / "measurements.md").read_text()
     assert "getting-started.md#the-recommended-set-up" in measurements
-    assert "ARGS=--recommended` at" in measurements

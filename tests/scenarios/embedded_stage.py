@@ -185,11 +185,16 @@ class EmbeddedStage:
     def command(self, *arguments: str) -> Ran:
         """Run the command in this process."""
         self.pause(STARTING)
-        with tempfile.TemporaryDirectory() as folder:
-            file = Path(folder) / "kubeconfig"
-            file.write_text(_kubeconfig(self._api_server.url))
-            done = CliRunner().invoke(group, [*arguments, f"--kubeconfig={file}"])
-        return Ran(done.exit_code, after_context(done.output))
+        return _run_command(self._api_server.url, arguments)
+
+    def command_at_once(self, *arguments: str) -> Ran:
+        """Run the command while the clock stands still, as an action that the cluster has scheduled must."""
+        server = self.cluster.api_server()
+        server.start()
+        try:
+            return _run_command(server.url, arguments)
+        finally:
+            server.stop()
 
     def _install_before_hooks(self) -> None:
         data = {"token": base64.b64encode(TOKEN.encode()).decode()}
@@ -217,6 +222,14 @@ class EmbeddedStage:
             for hook in controller["spec"]["hooks"].values():
                 hook["webhook"]["url"] = hooks + hook["webhook"]["url"].partition(":8080")[2]
             self.api.apply_objects(controller)
+
+
+def _run_command(url: str, arguments: Sequence[str]) -> Ran:
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder) / "kubeconfig"
+        file.write_text(_kubeconfig(url))
+        done = CliRunner().invoke(group, [*arguments, f"--kubeconfig={file}"])
+    return Ran(done.exit_code, after_context(done.output))
 
 
 def _kubeconfig(url: str) -> str:

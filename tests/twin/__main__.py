@@ -7,6 +7,7 @@ import logging
 import sys
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import count, islice
 from multiprocessing import get_context
 from pathlib import Path
 
@@ -15,8 +16,8 @@ import structlog
 
 from simulator.cluster.objects import name_of
 from tests.support.known_failures import KnownFailure
-from tests.twin.clusters import Setup
-from tests.twin.drawing import draw_cluster, is_large
+from tests.twin.clusters import Group, Setup
+from tests.twin.drawing import draw_cluster, group_of, is_large
 from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
 from tests.twin.measures import ROTATED, explained_outages, missed_targets
 from tests.twin.playing import play
@@ -40,7 +41,7 @@ def _judge(variant: Variant, seed: int, *, exact: bool, story: bool) -> Result:
 
 
 def _story(run: Timeline) -> str:
-    """Return the run's Events, moves, drains and outages in the order of their times."""
+    """Return the run's Events, moves, drains, outages, pages and commands in the order of their times."""
     lines = [
         (first.at, f"{first.obj['reason']}: {first.obj['message']}")
         for first, *_ in run.lives("Event")
@@ -55,6 +56,8 @@ def _story(run: Timeline) -> str:
         for each in run.stops
     ]
     lines += [(each.period.start, f"  {each}") for each in explained_outages(run)]
+    lines += [(each.at, f"Page: {each.alert} {each.pool}") for each in run.pages]
+    lines += [(each.at, f"The administrator runs: {each.text}") for each in run.commands]
     return "\n".join(
         f"{at:%a %d %H:%M:%S} {text}" for at, text in sorted(lines, key=lambda e: e[0])
     )
@@ -65,21 +68,25 @@ def _cause_of(drain: Drain) -> str:
         "rotated": drain.rotated,
         "deleted as an unused successor": drain.ours,
         "expired": drain.expired,
-        "drifted": drain.drifted,
+        f"deleted as {drain.disruption}": bool(drain.disruption),
         "deleted by hand": drain.by_hand,
     }
     return next((cause for cause, applies in causes.items() if applies), "removed")
 
 
 def _run(
-    judge: Callable[[int], Result], seeds: range, rotations: int, jobs: int | None, variant: str
+    judge: Callable[[int], Result],
+    seeds: Sequence[int],
+    rotations: int,
+    jobs: int | None,
+    name: str,
 ) -> list[Result]:
     """Return the results of the seeds, and save each result as soon as it is known."""
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     logging.disable()
     gc.set_threshold(200_000)
     _RESULTS.mkdir(parents=True, exist_ok=True)
-    path = _RESULTS / f"{variant or 'seeds'}-{seeds[0]}-{seeds[-1]}.jsonl"
+    path = _RESULTS / f"{name or 'seeds'}-{seeds[0]}-{seeds[-1]}.jsonl"
     results: list[Result] = []
     # A large cluster that starts last would keep the other workers waiting for minutes.
     in_order = seeds if rotations else sorted(seeds, key=is_large, reverse=True)
@@ -112,7 +119,12 @@ def _problems(results: Sequence[Result]) -> list[str]:
 
 @click.command()
 @click.option("--seed", "first", default=1, show_default=True, help="The first seed.")
-@click.option("--clusters", type=click.IntRange(1), default=128, show_default=True)
+@click.option("--clusters", type=click.IntRange(1), default=104, show_default=True)
+@click.option(
+    "--group",
+    type=click.Choice([each.value for each in Group]),
+    help="Skip the seeds of the other groups.",
+)
 @click.option("--rotations", default=0, help="Ignore --clusters, and end after so many rotations.")
 @click.option("--jobs", type=click.IntRange(1), help="The number of worker processes.")
 @click.option("--recommended", is_flag=True, help="Give every cluster the recommended set-up.")
@@ -136,6 +148,7 @@ def main(
     *,
     first: int,
     clusters: int,
+    group: str | None,
     rotations: int,
     jobs: int | None,
     reserve: int,
@@ -146,9 +159,11 @@ def main(
     if files:
         results = read_results(files)
     else:
-        seeds = range(first, first + (rotations or clusters))
+        wanted = (seed for seed in count(first) if group in {None, group_of(seed).value})
+        seeds = list(islice(wanted, rotations or clusters))
         variant = Variant(flags.pop("move_first"), reserve, flags.pop("recommended"))
-        results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, variant.name)
+        name = "-".join(filter(None, (group, variant.name)))
+        results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
     click.echo("\n".join((*report(results), "")))
     for result in results:
         if known := _known_breach(result):

@@ -1,25 +1,35 @@
 """The person on call, who follows the same rules in every run.
 
-The administrator learns of a fault only from an alarm: a halted NodePool, a move that went back, a crash
-loop, or an outage that has lasted 15 minutes. ``NodeRotationDeadlineNear`` pages too, but changes nothing
-here, because the runbook has no remedy for it that the other runs could use as well.
+The administrator learns of a fault only from a page that names a workload which the fault has hit. The team's
+own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
+noderotation's critical alerts. The administrator repairs the cause, and runs a command of noderotation only
+if the page says to. A fault that ends in another way gets no command.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 
-from hooks.names import RETURNS
 from simulator.cluster.controllers.podstatus import is_crash_looping, restarts_of
 from simulator.cluster.objects import annotations_of, is_terminating, name_of, namespace_of, uid_of
 from simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
 from tests.twin.clusters import MINUTE, Cluster
-from tests.twin.timeline import BY_HAND, NEEDS, Availability, is_halted, is_serving, is_work
+from tests.twin.pager import Pager
+from tests.twin.timeline import (
+    BY_HAND,
+    NEEDS,
+    OWN_ALARM,
+    Availability,
+    Command,
+    Page,
+    is_serving,
+    is_work,
+)
 
 PATIENCE = 15 * MINUTE
 """How long an outage lasts before it raises an alarm, and how long a repair gets to end the outage."""
@@ -27,11 +37,10 @@ _RESTARTS_OF_A_CRASH_LOOP = 5
 _BETWEEN_DELETIONS = 5 * MINUTE
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Fault:
-    """A fault that ends when ``takes`` has passed since the administrator noticed it."""
+    """A fault that ends ``takes`` after the first page about it, or sooner if it causes an outage."""
 
-    pool: str
     hits: Callable[[Object], bool]
     """Returns whether a Pod fails because of this fault."""
     takes: timedelta
@@ -43,9 +52,13 @@ class Fault:
 class Administrator:
     def __init__(self, stage: EmbeddedStage, cluster: Cluster) -> None:
         self._stage, self._api, self._cluster = stage, stage.api, cluster
-        self._unnoticed: list[Fault] = []
+        self.pager = Pager(self._look_for_causes)
+        self.own_pages: list[Page] = []
+        self.commands: list[Command] = []
+        self._repairs: dict[Fault, datetime | None] = {}
+        """The faults that have not ended, with the time of their repair once they are noticed."""
         self._availability = Availability()
-        self._alarming: set[str] = set()
+        self._is_ringing = False
         self._crash_loops: dict[str, str] = {}
         """The workload of each Pod that is in a crash loop, by the Pod's UID."""
         self._faulty_nodes: list[str] = []
@@ -56,7 +69,13 @@ class Administrator:
 
     def expect(self, fault: Fault) -> None:
         """Repair the fault once an alarm has led to it."""
-        self._unnoticed.append(fault)
+        self._repairs[fault] = None
+
+    def end(self, fault: Fault) -> None:
+        """Repair the fault now, unless it has ended already. This runs no command."""
+        if fault in self._repairs:
+            del self._repairs[fault]
+            fault.repair()
 
     def replace_faulty_nodes(self, nodes: Collection[str]) -> None:
         """Follow the runbook after the cause of these faulty nodes has been corrected.
@@ -79,12 +98,7 @@ class Administrator:
             self._after(window.end - now, give_up)
 
     def _observe(self, event: StoreEvent) -> None:
-        if event.resource.kind == "NodePool":
-            self._alarming.discard(name_of(event.obj))
-            if is_halted(event.obj, self._cluster) or RETURNS in annotations_of(event.obj):
-                self._alarming.add(name_of(event.obj))
-            self._look_for_causes()
-        elif event.resource.kind == "Pod" and is_work(event.obj):
+        if event.resource.kind == "Pod" and is_work(event.obj):
             self._observe_pod(event)
             self._look_for_causes()
 
@@ -100,7 +114,7 @@ class Administrator:
         elif is_crash_looping(pod) and restarts_of(pod) >= _RESTARTS_OF_A_CRASH_LOOP:
             self._crash_loops[uid_of(pod)] = app
             self._after(timedelta(0), self._answer_alarms)
-        for fault in self._unnoticed:
+        for fault in self._repairs:
             if fault.hits(pod):
                 fault.victims.add(app)
 
@@ -114,16 +128,46 @@ class Administrator:
         self._delete_next_node()
 
     def _look_for_causes(self) -> None:
-        for fault in [fault for fault in self._unnoticed if fault.victims]:
-            if fault.pool in self._alarming or fault.victims & self._workloads_with_alarms():
-                self._unnoticed.remove(fault)
-                self._after(fault.takes, partial(self._repair, fault))
+        failing = self._workloads_with_alarms()
+        # Workloads that fail together cause one page.
+        if failing and not self._is_ringing:
+            self.own_pages.append(Page(OWN_ALARM, self._stage.now()))
+        self._is_ringing = bool(failing)
+        for fault in self._repairs:
+            if fault.victims & failing:
+                self._plan_repair(
+                    fault, min(fault.takes, self._cluster.outage_repair or fault.takes)
+                )
+            elif self._pages_about(fault):
+                self._plan_repair(fault, fault.takes)
+
+    def _pages_about(self, fault: Fault) -> list[Page]:
+        return [page for page in self.pager.firing if page.names_any_of(fault.victims)]
+
+    def _plan_repair(self, fault: Fault, takes: timedelta) -> None:
+        planned = self._repairs[fault]
+        done = self._stage.now() + takes
+        if planned is None or done < planned:
+            self._repairs[fault] = done
+            self._after(takes, partial(self._repair, fault))
 
     def _repair(self, fault: Fault) -> None:
-        fault.repair()
-        # After a return, the runbook says to run `noderotation resume`, which removes this annotation.
-        if RETURNS in annotations_of(self._api.get("NodePool", fault.pool)):
-            self._api.patch("NodePool", fault.pool, {"metadata": {"annotations": {RETURNS: None}}})
+        if fault not in self._repairs:
+            return
+        self.end(fault)
+        self._follow_advice(fault)
+        # A move that was in progress during the repair can still go back, and page again.
+        self._after(2 * PATIENCE, partial(self._follow_advice, fault))
+
+    def _follow_advice(self, fault: Fault) -> None:
+        pages = self._pages_about(fault)
+        for pool in sorted({page.pool for page in pages if "`noderotation resume" in page.text}):
+            self._note_command(f"noderotation resume {pool}")
+            ran = self._stage.command_at_once("resume", pool)
+            assert ran.status == 0, ran
+
+    def _note_command(self, text: str) -> None:
+        self.commands.append(Command(self._stage.now(), text))
 
     def _delete_next_node(self) -> None:
         if self._stage.now() < self._next_deletion:
@@ -137,6 +181,7 @@ class Administrator:
                 note = {"metadata": {"annotations": {BY_HAND: "true"}}}
                 self._api.patch("NodeClaim", name_of(claim), note)
                 self._api.delete("NodeClaim", name_of(claim))
+                self._note_command(f"kubectl delete nodeclaim {name_of(claim)}")
             self._after(MINUTE, partial(self._delete_failing_pods, node))
             self._next_deletion = self._stage.now() + _BETWEEN_DELETIONS
             self._after(_BETWEEN_DELETIONS, self._delete_next_node)
@@ -150,9 +195,12 @@ class Administrator:
 
     def _delete_failing_pods(self, node: str) -> None:
         """Delete the Pods that serve nobody, and whose PDB or ``do-not-disrupt`` still blocks the drain."""
-        for pod in self._pods_on(node):
-            if not is_serving(pod) or uid_of(pod) in self._crash_loops:
-                self._api.delete("Pod", name_of(pod), namespace_of(pod))
+        pods = (pod for pod in self._pods_on(node) if not is_terminating(pod))
+        failing = [pod for pod in pods if not is_serving(pod) or uid_of(pod) in self._crash_loops]
+        for pod in failing:
+            self._api.delete("Pod", name_of(pod), namespace_of(pod))
+        if failing:
+            self._note_command(f"kubectl delete pod {' '.join(map(name_of, failing))}")
 
     def _claim_of(self, node: str) -> Object | None:
         claims = self._api.find("NodeClaim")

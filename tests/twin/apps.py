@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 
 from simulator.cluster.controllers.images import listed
-from simulator.cluster.controllers.kubelets import RUN_FOR
+from simulator.cluster.controllers.kubelets import READY_AFTER, RUN_FOR
+from simulator.cluster.controllers.podstatus import unready
 from simulator.cluster.objects import is_terminating, labels_of, name_of, namespace_of
+from simulator.cluster.store.kinds import PODS
 from simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
 from tests.twin.administrator import Administrator, Fault
 from tests.twin.clusters import DAY, MONDAY, go
-from tests.twin.timeline import LASTING, NEEDS
+from tests.twin.timeline import LASTING, NEEDS, is_serving
 
 LARGE, SMALL = "2500m", "400m"
 """CPU requests. A node has capacity for one large Pod and three small ones."""
@@ -39,6 +41,7 @@ class App:
     ) -> None:
         self.name, self.pool, self.administrator = name, pool, administrator
         self.api, self.now = stage.api, stage.now
+        self.command = stage.command_at_once
         self._cluster = stage.cluster
         self.api.apply_objects(
             {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
@@ -119,6 +122,17 @@ class App:
                 thing["kind"], name_of(thing), annotated(key, value), namespace_of(thing)
             )
 
+    def change_status(self, pod: Object, change: Callable[[Object, datetime], None]) -> None:
+        """Change a Pod's status as its kubelet would."""
+        where = (PODS, namespace_of(pod), name_of(pod))
+        self._cluster.store.modify(*where, lambda it: change(it, self.now()), "status")
+
+    def hang(self, pod: Object) -> None:
+        """Let a Pod fail its readiness probe from now on."""
+        self.annotate(pod, READY_AFTER, "never")
+        if is_serving(pod):
+            self.change_status(pod, unready)
+
     def mark_nodes(self, key: str, value: str) -> Action:
         """Add a value to a list in an annotation of all present and future Nodes. Return what undoes that."""
 
@@ -140,9 +154,11 @@ class App:
 
     def needs_repair(
         self, hits: Callable[[Object], bool], takes: timedelta, repair: Action
-    ) -> None:
-        """Let the administrator repair a fault, once it has been noticed. See :class:`Fault`."""
-        self.administrator.expect(Fault(self.pool, hits, takes, repair))
+    ) -> Fault:
+        """Let the administrator repair a fault, once it has been noticed."""
+        fault = Fault(hits, takes, repair)
+        self.administrator.expect(fault)
+        return fault
 
     def after(self, span: timedelta, action: Action) -> None:
         def act() -> None:
@@ -155,7 +171,11 @@ class App:
             action()
             self.after(DAY, repeat)
 
-        self.after((MONDAY + time - self.now()) % DAY, repeat)
+        self.after(self.until(time), repeat)
+
+    def until(self, time: timedelta) -> timedelta:
+        """Return how long it is until the next occurrence of a time of day."""
+        return (MONDAY + time - self.now()) % DAY
 
     def watch(self, kind: str, change: str, action: Callable[[Object], object]) -> Action:
         """React to changes of Nodes or of the workload's objects. Return a function that ends the watch."""

@@ -1,13 +1,13 @@
-"""The workloads of ordinary clusters, one function for each.
+"""The workloads of the clusters, one function for each.
 
 ``@entry`` lists the values from which a seed draws each parameter. No entry knows whether noderotation is
-installed. ``repair`` is the time that the administrator needs for a fault after noticing it.
+installed. ``repair`` is the time that the administrator needs for a fault after noticing it. In a random
+cluster, a fault that causes an outage is repaired sooner.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from copy import deepcopy
 from datetime import timedelta
 from functools import partial
 from typing import NamedTuple, TypeVar
@@ -15,10 +15,11 @@ from typing import NamedTuple, TypeVar
 from simulator.cluster.controllers.autoscalers import LOAD
 from simulator.cluster.controllers.images import MISSING_IMAGES
 from simulator.cluster.controllers.kubelets import READY_AFTER, STOP_AFTER
-from simulator.cluster.controllers.podstatus import is_pull_failing, unready
+from simulator.cluster.controllers.podstatus import is_pull_failing
 from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.scenarios.load_balancers import service
 from tests.scenarios.stage import Object
+from tests.twin.administrator import Fault
 from tests.twin.apps import LARGE, SMALL, App, annotated, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, go
 from tests.twin.timeline import DO_NOT_DISRUPT, is_service, is_serving, node_of
@@ -26,7 +27,7 @@ from tests.twin.timeline import DO_NOT_DISRUPT, is_service, is_serving, node_of
 _Situation = TypeVar("_Situation", bound=Callable[..., None])
 _EITHER = (False, True)
 _SIZES = (LARGE, SMALL)
-REPAIRS = (2 * HOUR, 12 * HOUR, 4 * DAY)
+REPAIRS = (2 * HOUR, 12 * HOUR, 4 * DAY, 21 * DAY)
 
 
 class Entry(NamedTuple):
@@ -191,7 +192,7 @@ def deleted_tag(
     app.deploy(replicas, app.template(cpu))
     if pdb:
         app.budget(maxUnavailable=1)
-    app.after(HOUR, lambda: _delete_tag(app, app.name, repair))
+    app.after(HOUR, lambda: delete_tag(app, app.name, repair))
 
 
 @entry(AWKWARD, repair=REPAIRS)
@@ -203,16 +204,18 @@ def abandoned(app: App, repair: timedelta) -> None:
         template["metadata"]["labels"] = {"app": name, "member": name}
         template["spec"]["containers"][0]["image"] = image_of(name)
         app.deploy(1, template)
-        app.after(HOUR, partial(_delete_tag, app, name, repair))
+        app.after(HOUR, partial(delete_tag, app, name, repair))
     app.declare(needs=0)
 
 
-def _delete_tag(app: App, workload: str, repair: timedelta) -> None:
+def delete_tag(app: App, workload: str, repair: timedelta) -> Fault:
+    """Delete a workload's image from the registry, until the fault is repaired."""
+
     def hits(pod: Object) -> bool:
         return labels_of(pod).get("app") == workload and is_pull_failing(pod)
 
     push = app.mark_nodes(MISSING_IMAGES, image_of(workload))
-    app.needs_repair(hits, repair, push)
+    return app.needs_repair(hits, repair, push)
 
 
 @entry(AWKWARD, cpu=_SIZES, repair=REPAIRS)
@@ -244,10 +247,7 @@ def hung_replica(app: App, replicas: int = 12, cpu: str = SMALL) -> None:
 
     def hang() -> None:
         for pod in [pod for pod in app.pods() if is_serving(pod)][:1]:
-            app.annotate(pod, READY_AFTER, "never")
-            hung = deepcopy(pod)
-            unready(hung, app.now())
-            app.api.patch("Pod", name_of(pod), {"status": hung["status"]}, app.name, "status")
+            app.hang(pod)
 
     app.after(DAY, hang)
 
@@ -278,9 +278,9 @@ def crashing(app: App, cpu: str = LARGE) -> None:
 
 
 @entry(AWKWARD, replicas=(1, 2))
-def slow(app: App, replicas: int = 1) -> None:
+def slow(app: App, replicas: int = 1, cpu: str = LARGE) -> None:
     """Pods that always need 25 minutes to become Ready."""
-    app.deploy(replicas, app.template(LARGE, {READY_AFTER: "25m"}))
+    app.deploy(replicas, app.template(cpu, {READY_AFTER: "25m"}))
 
 
 @entry(AWKWARD)

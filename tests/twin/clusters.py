@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import cached_property
@@ -25,10 +25,23 @@ class Setup(Enum):
     """What replaces the nodes in one run of a cluster."""
 
     NODEROTATION = "noderotation"
-    ALONE = "Karpenter alone"
-    """Nodes expire at any hour, and a NodePool disruption budget blocks drift."""
+    ALONE = "Stock Karpenter"
+    """Karpenter has its default disruption budget, so nodes expire and are replaced for drift at any hour."""
     TUNED = "Tuned Karpenter"
     """Nodes never expire. The template is edited once in each lifetime, and drift has the same windows."""
+
+
+class Group(Enum):
+    """The kinds of random cluster. The first two have the recommended set-up."""
+
+    ORDINARY = "ordinary"
+    """Good nodes, a good image each week, and a few untidy apps."""
+    INCIDENTS = "incidents"
+    """Awkward workloads, and incidents such as a bad image."""
+    DEFAULT_POLICY = "default-policy"
+    """Incidents, under a policy that has only a selector and windows."""
+    RANDOM_POLICY = "random-policy"
+    """Incidents, under a policy with random settings."""
 
 
 class Period(NamedTuple):
@@ -54,6 +67,9 @@ class Cluster:
     lifetime: timedelta = 14 * DAY
     grace: timedelta | None = HOUR
     consolidation: str = "WhenEmpty"
+    consolidate_after: str = "5m"
+    outage_repair: timedelta | None = None
+    """The longest time that the administrator needs for a fault once a workload's own alarm has rung."""
     days: Sequence[str] = ("Wed", "Sat")
     hours: tuple[int, int] = (1, 5)
     exclusion: Period | None = None
@@ -69,6 +85,9 @@ class Cluster:
     def pools(self) -> list[str]:
         """The names of the NodePools. They have the same settings, and one policy selects them all."""
         return list(dict.fromkeys((POOL, *(arrival.pool for arrival in self.arrivals))))
+
+    def with_default_consolidation(self) -> Cluster:
+        return replace(self, consolidation="WhenEmptyOrUnderutilized", consolidate_after="0s")
 
     @property
     def failure_threshold(self) -> int:

@@ -1,4 +1,4 @@
-"""Draws a cluster from a seed. Odd seeds have the default policy, and even seeds have random features."""
+"""Draws a cluster from a seed. The seed also decides the cluster's group."""
 
 from __future__ import annotations
 
@@ -14,16 +14,8 @@ from tests.twin.catalogue import (
     BROKEN,
     FILLING,
     PLAIN,
-    REPAIRS,
     Entry,
-    autoscaled,
     busy_ci,
-    daily_job,
-    nightly_job,
-    pipeline,
-    rescaled,
-    rollouts,
-    runner,
 )
 from tests.twin.clusters import (
     DAY,
@@ -35,9 +27,12 @@ from tests.twin.clusters import (
     SECOND_POOL,
     Arrival,
     Cluster,
+    Group,
     Period,
 )
 from tests.twin.incidents import INCIDENTS, bad_image_and_edits, template_edits
+from tests.twin.ordinary import HEALTHY, UNTIDY, WEEK, weekly_images
+from tests.twin.variants import Variant
 
 _CALENDARS = (
     (EVERY_DAY, 4 * DAY),
@@ -47,19 +42,28 @@ _CALENDARS = (
     (("Wed", "Sat"), 14 * DAY),
 )
 """The days that have a window, and the nodes' ``expireAfter``. A pool for CI has the first calendar."""
-_CONSOLIDATION = ("WhenEmpty", "WhenEmptyOrUnderutilized")
+_GROUPS = (
+    *(Group.RANDOM_POLICY, Group.DEFAULT_POLICY, Group.INCIDENTS, Group.ORDINARY),
+    *(Group.INCIDENTS, Group.INCIDENTS, Group.INCIDENTS, Group.ORDINARY),
+)
+"""The groups of eight consecutive seeds."""
+_OUTAGE_REPAIRS = (HOUR, 2 * HOUR, 6 * HOUR)
+_SHARE_WITH_DEFAULT_CONSOLIDATION = 0.75
+_SHARE_OF_UNTIDY_APPS = 0.06
 _LARGE_CALENDARS = (EVERY_DAY, EVERY_DAY, ("Mon", "Wed", "Fri"), ("Wed", "Sat"))
 _LARGE_LIFETIME = 720 * HOUR
 _ONLY_IN_SMALL_CLUSTERS = (busy_ci, template_edits, bad_image_and_edits)
 """These would add hundreds of Jobs or drains to a large cluster, which takes too long."""
-_NIGHTLY = (autoscaled, daily_job, nightly_job, pipeline, rescaled, rollouts, runner)
-"""Workloads that change every night."""
 _MILLICORES_OF_A_FULL_NODE = 3500
 
 
+def group_of(seed: int) -> Group:
+    return _GROUPS[seed % len(_GROUPS)]
+
+
 def is_large(seed: int) -> bool:
-    """Return whether the seed's cluster has two NodePools, and nodes that live for 720 hours."""
-    return seed % 16 in {15, 0}
+    """Return whether the seed's cluster has about ten nodes or more, which live for 720 hours."""
+    return group_of(seed) is Group.ORDINARY or seed % 9 == 5
 
 
 class _Frame(NamedTuple):
@@ -69,39 +73,66 @@ class _Frame(NamedTuple):
     lifetime: timedelta
     observed: timedelta
     """How long the cluster runs after its last workload has arrived."""
-    consolidation: str
     incidents: list[Entry]
 
 
 def draw_cluster(seed: int) -> Cluster:
     """Return the cluster of a seed."""
     lot = _Lot(seed)
+    group = group_of(seed)
+    cluster = _draw_ordinary(lot) if group is Group.ORDINARY else _draw_incidents(lot, seed)
+    cluster = replace(cluster, seed=seed, outage_repair=lot.choice(_OUTAGE_REPAIRS))
+    if lot.random() < _SHARE_WITH_DEFAULT_CONSOLIDATION:
+        cluster = cluster.with_default_consolidation()
+    else:
+        policy = lot.choice(("WhenEmpty", "WhenEmptyOrUnderutilized"))
+        cluster = replace(cluster, consolidation=policy)
+    if group is Group.DEFAULT_POLICY:
+        return replace(cluster, graceful_drain=lot.random() < 0.8, exclusion=None)
+    if group is Group.RANDOM_POLICY:
+        graceful_drain = lot.random() < 0.5
+        return replace(
+            cluster,
+            features=_features(lot),
+            graceful_drain=graceful_drain,
+            protect_last_replica=graceful_drain and lot.random() < 0.7,
+        )
+    return Variant(recommended=True).applied_to(cluster)
+
+
+def _draw_ordinary(lot: _Lot) -> Cluster:
+    """Draw the apps of 8 to 14 full nodes, which run for two weeks after the first new image."""
+    first = lot.randrange(7) * DAY + 9 * HOUR
+    lot.fill(lot.randint(8, 14), HEALTHY, first, 10 * MINUTE)
+    for _ in range(len(lot.arrivals)):
+        if lot.random() < _SHARE_OF_UNTIDY_APPS:
+            lot.add(lot.choice(UNTIDY), first, 10 * MINUTE)
+    lot.add(Entry(weekly_images, {}), first + 2 * DAY, DAY)
+    return Cluster(
+        lot.arrivals,
+        duration=lot.arrivals[-1].after + 2 * WEEK,
+        lifetime=_LARGE_LIFETIME,
+        grace=lot.choice((HOUR, HOUR, DAY, None)),
+        days=lot.choice(_LARGE_CALENDARS),
+    )
+
+
+def _draw_incidents(lot: _Lot, seed: int) -> Cluster:
     frame = _draw_large(lot) if is_large(seed) else _draw_small(lot)
     lifetime = frame.lifetime
     grace = lot.choice((10 * MINUTE, HOUR, HOUR, HOUR, DAY if lifetime > 7 * DAY else HOUR, None))
     settled = max(each.after for each in lot.arrivals) + 6 * HOUR
     for pool in dict.fromkeys([each.pool for each in lot.arrivals]):
-        if lot.random() < 0.5:
-            lot.add(lot.choice(frame.incidents), settled, lifetime, pool)
-    cluster = Cluster(
+        lot.add(lot.choice(frame.incidents), settled, lifetime, pool)
+    start = MONDAY + (settled.days + lot.randint(1, lifetime.days)) * DAY
+    exclusion = Period(start, start + lot.randint(1, lifetime.days * 2 // 3) * DAY)
+    return Cluster(
         lot.arrivals,
         duration=settled + frame.observed + (grace or HOUR),
         lifetime=lifetime,
         grace=grace,
-        consolidation=frame.consolidation,
         days=frame.days,
-        graceful_drain=lot.random() < (0.8 if seed % 2 else 0.5),
-        seed=seed,
-    )
-    if seed % 2:
-        return cluster
-    start = MONDAY + (settled.days + lot.randint(1, lifetime.days)) * DAY
-    exclusion = Period(start, start + lot.randint(1, lifetime.days * 2 // 3) * DAY)
-    return replace(
-        cluster,
-        features=_features(lot),
-        exclusion=lot.choice((None, exclusion)),
-        protect_last_replica=cluster.graceful_drain and lot.random() < 0.7,
+        exclusion=lot.choice((None, None, None, exclusion)),
     )
 
 
@@ -120,6 +151,20 @@ class _Lot(Random):
         self.arrivals.append(Arrival(name, partial(entry.situation, **values), after, pool))
         return values
 
+    def fill(
+        self,
+        nodes: int,
+        entries: list[Entry],
+        earliest: timedelta,
+        span: timedelta,
+        pool: str = POOL,
+    ) -> None:
+        """Add services until they fill so many nodes."""
+        millicores = 0
+        while millicores < (nodes - 0.5) * _MILLICORES_OF_A_FULL_NODE:
+            values = self.add(self.choice(entries), earliest, span, pool)
+            millicores += values["replicas"] * int(values["cpu"].removesuffix("m"))
+
 
 def _draw_small(lot: _Lot) -> _Frame:
     """Draw three to five workloads, which run for two node lifetimes."""
@@ -129,31 +174,24 @@ def _draw_small(lot: _Lot) -> _Frame:
         lot.add(entry, first, 2 * DAY)
     is_for_ci = any(each.situation is busy_ci for each in entries)
     days, lifetime = _CALENDARS[0] if is_for_ci else lot.choice(_CALENDARS)
-    return _Frame(days, lifetime, 2 * lifetime, lot.choice(_CONSOLIDATION), INCIDENTS)
+    return _Frame(days, lifetime, 2 * lifetime, INCIDENTS)
 
 
 def _draw_large(lot: _Lot) -> _Frame:
-    """Draw the workloads of 10 to 20 full nodes, which run for a lifetime and the longest repair."""
+    """Draw the workloads of 10 to 20 full nodes, which run for a lifetime and five days."""
     first = lot.randrange(7) * DAY
     # The nodes are nearly of one age, or they were added over weeks.
     growth = lot.choice((DAY, 7 * DAY, 21 * DAY))
     pools = (POOL, SECOND_POOL)
     nodes = lot.randint(9, 14)
     for pool, share in zip(pools, (nodes - nodes // 3, nodes // 3), strict=True):
-        millicores = 0
-        while millicores < (share - 0.5) * _MILLICORES_OF_A_FULL_NODE:
-            values = lot.add(lot.choice(FILLING), first, growth, pool)
-            millicores += values["replicas"] * int(values["cpu"].removesuffix("m"))
+        lot.fill(share, FILLING, first, growth, pool)
     awkward = lot.choices(_affordable(AWKWARD), k=lot.randint(2, 3))
     broken = lot.choices(BROKEN, k=lot.randint(2, 3))
     for entry in (*awkward, *broken):
         lot.add(entry, first, growth, lot.choice(pools))
-    consolidation = lot.choice(_CONSOLIDATION)
-    # After each change of a Pod, Karpenter would simulate the removal of every node, which takes too long.
-    if any(each.situation in _NIGHTLY for each in awkward):
-        consolidation = "WhenEmpty"
-    days, observed = lot.choice(_LARGE_CALENDARS), _LARGE_LIFETIME + max(REPAIRS) + DAY
-    return _Frame(days, _LARGE_LIFETIME, observed, consolidation, _affordable(INCIDENTS))
+    days = lot.choice(_LARGE_CALENDARS)
+    return _Frame(days, _LARGE_LIFETIME, _LARGE_LIFETIME + 5 * DAY, _affordable(INCIDENTS))
 
 
 def _affordable(entries: list[Entry]) -> list[Entry]:
@@ -166,7 +204,7 @@ def _features(lot: Random) -> Object:
         "minRotationChances": lot.choice((1, 2, 2)),
         "rotateAhead": lot.random() < 0.4,
         "rotateDrifted": lot.random() < 0.4,
-        "strategy": "Recreate" if lot.random() < 0.1 else "Surge",
+        "strategy": lot.choices(("MoveFirst", "Surge", "Recreate"), weights=(5, 4, 1))[0],
         "prePull": {"enabled": lot.random() < 0.2},
         "surge": {
             "parallelism": lot.choice((1, 2, 4)),

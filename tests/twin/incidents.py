@@ -2,17 +2,31 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import timedelta
+from functools import partial
 
+from hooks.names import FREEZE
 from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
 from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
+from simulator.cluster.controllers.podstatus import unready
 from simulator.cluster.karpenter.nodeclaim.conditions import PROVIDER_DRIFT
-from simulator.cluster.objects import name_of
+from simulator.cluster.objects import name_of, namespace_of
+from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
-from tests.twin.apps import REGISTRY, Action, App
-from tests.twin.catalogue import REPAIRS, Entry, entry
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY
-from tests.twin.timeline import breaks, is_service, node_of, pool_of
+from tests.twin.apps import REGISTRY, Action, App, annotated
+from tests.twin.catalogue import REPAIRS, Entry, delete_tag, entry
+from tests.twin.clusters import DAY, HOUR, MINUTE, POOL
+from tests.twin.timeline import (
+    GOOD_IMAGE,
+    breaks,
+    is_service,
+    is_serving,
+    may_run_in,
+    node_of,
+    pool_of,
+    time_of,
+)
 
 INCIDENTS: list[Entry] = []
 
@@ -20,7 +34,12 @@ INCIDENTS: list[Entry] = []
 @entry(INCIDENTS)
 def new_image(app: App) -> None:
     """The node class gets a good new image."""
-    _set_image(app, app.name)
+    release_good_image(app, app.name)
+
+
+def release_good_image(app: App, image: str) -> None:
+    app.api.patch("KWOKNodeClass", app.pool, annotated(GOOD_IMAGE, image))
+    _set_image(app, image)
 
 
 @entry(INCIDENTS)
@@ -57,7 +76,7 @@ def leaking_image(app: App, repair: timedelta) -> None:
 def picky_runtime(app: App, repair: timedelta) -> None:
     """The node class gets an image whose runtime rejects the containers of every second service."""
     pods = (pod for pod in app.api.find("Pod") if is_service(pod))
-    specs = (pod["spec"] for pod in pods if pod["spec"]["nodeSelector"]["pool"] == app.pool)
+    specs = (pod["spec"] for pod in pods if may_run_in(pod, app.pool))
     images = sorted({spec["containers"][0]["image"] for spec in specs})
     _roll_out_fault(app, REJECTED_IMAGES, ",".join(images[1::2]), repair)
 
@@ -75,18 +94,45 @@ def bad_security_group(app: App, repair: timedelta) -> None:
     _break_new_nodes(app, READY_AFTER, "never", repair, lambda: set_drift(None))
 
 
+@entry(INCIDENTS)
+def weak_image(app: App, repair: timedelta = 15 * MINUTE) -> None:
+    """An image arrives at 20:00. It works at night, and all Pods on it fail under the load at 09:00."""
+    old_image = app.api.get("KWOKNodeClass", app.pool)["spec"]["image"]
+
+    def release() -> None:
+        _set_image(app, app.name)
+        app.after(app.until(9 * HOUR), meet_the_load)
+
+    def meet_the_load() -> None:
+        states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
+        weak = {each["providerID"] for each in states if each.get("imageID") == app.name}
+        if weak:
+            pin = partial(_set_image, app, old_image)
+            _break_new_nodes(app, READY_AFTER, "never", repair, pin, also=weak)
+        else:
+            app.after(DAY, meet_the_load)
+
+    app.after(app.until(20 * HOUR), release)
+
+
 def _set_image(app: App, image: str) -> None:
     app.api.patch("KWOKNodeClass", app.pool, {"spec": {"image": image}})
 
 
 def _roll_out_fault(app: App, key: str, value: str, repair: timedelta) -> None:
-    new_image(app)
+    _set_image(app, app.name)
     _break_new_nodes(app, key, value, repair, lambda: _set_image(app, "fixed"))
 
 
-def _break_new_nodes(app: App, key: str, value: str, repair: timedelta, fix: Action) -> None:
-    """Annotate each new node of the NodePool with a fault, until the administrator has fixed the cause."""
+def _break_new_nodes(
+    app: App, key: str, value: str, repair: timedelta, fix: Action, *, also: Collection[str] = ()
+) -> None:
+    """Annotate each new node of the NodePool with a fault, until the administrator has fixed the cause.
+
+    ``also`` are the provider IDs of existing nodes that get the fault, and whose Pods fail at once.
+    """
     good = {claim.get("status", {}).get("providerID") for claim in app.api.find("NodeClaim")}
+    good.difference_update(also)
     bad: dict[str, Object] = {}
 
     def spoil(node: Object) -> None:
@@ -104,19 +150,108 @@ def _break_new_nodes(app: App, key: str, value: str, repair: timedelta, fix: Act
 
     end_watch = app.watch("Node", "ADDED", spoil)
     app.needs_repair(hits, repair, correct)
+    for node in app.api.find("Node"):
+        spoil(node)
+    for pod in app.api.find("Pod"):
+        if is_service(pod) and is_serving(pod) and hits(pod):
+            app.change_status(pod, unready)
 
 
 @entry(INCIDENTS, hour=(0, 0, 12), days=(1, 4))
 def registry_outage(app: App, hour: int = 0, days: int = 1) -> None:
     """The workloads' registry is down from half past the hour for five and a half hours, on the next days."""
+    first = app.until(hour * HOUR + 30 * MINUTE)
+    for day in range(days):
+        app.after(first + day * DAY, partial(_fail_registry, app))
+
+
+def _fail_registry(app: App) -> None:
+    recover = app.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY)
+    app.after(5 * HOUR + 30 * MINUTE, recover)
+
+
+def _when_replaced_at_night(app: App, span: timedelta, action: Action) -> None:
+    """Act once, ``span`` after the workload has got a new Pod between 01:00 and 05:00 on a later day.
+
+    That picks the worst night for a set-up with windows. Stock Karpenter seldom has such a night.
+    """
+    settled = app.now() + 6 * HOUR
+
+    def is_replacement(pod: Object) -> bool:
+        created = time_of(pod)
+        return namespace_of(pod) == app.name and created > settled and 1 <= created.hour < 5
+
+    app.when(is_replacement, span, action)
+
+
+@entry(INCIDENTS)
+def half_empty_successor(app: App) -> None:
+    """Five replicas fill most of a node, and the registry fails in the night in which they are moved."""
+    app.deploy(5, app.template("600m"))
+    _when_replaced_at_night(app, timedelta(0), partial(_fail_registry, app))
+
+
+@entry(INCIDENTS, stop=("pause", "abort"))
+def stopped_move(app: App, stop: str | None) -> None:
+    """The registry fails while a database is moved, and three minutes later a user stops the rotation."""
+
+    def pause() -> None:
+        # The command would take the end of the pause from the real clock.
+        app.api.patch("NodePool", app.pool, annotated(FREEZE, stamp(app.now() + 4 * HOUR)))
+
+    def suspend() -> None:
+        app.api.patch("RotationPolicy", POOL, {"spec": {"suspend": True}})
+
+    app.deploy(1, kind="StatefulSet")
+    _when_replaced_at_night(app, timedelta(0), partial(_fail_registry, app))
+    if stop == "pause":
+        _when_replaced_at_night(app, 3 * MINUTE, pause)
+    if stop == "suspend":
+        _when_replaced_at_night(app, 3 * MINUTE, suspend)
+    if stop == "abort":
+        _when_replaced_at_night(app, 3 * MINUTE, partial(app.command, "abort", app.pool))
+
+
+@entry(INCIDENTS, lasts=(2 * DAY, 7 * DAY))
+def broken_tenant(app: App, lasts: timedelta) -> None:
+    """An app with a replica on every node loses its image, and a good machine image arrives.
+
+    Some days later the app's team releases a fix, and tells nobody.
+    """
+    apart = {
+        "labelSelector": {"matchLabels": {"app": app.name}},
+        "topologyKey": "kubernetes.io/hostname",
+    }
+    preferred = [{"weight": 100, "podAffinityTerm": apart}]
+    affinity = {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}}
+    app.deploy(len(app.api.find("Node")), app.template("10m", affinity=affinity, nodeSelector={}))
+
+    def lose_image() -> None:
+        fault = delete_tag(app, app.name, max(REPAIRS))
+        new_image(app)
+        app.after(lasts, partial(app.administrator.end, fault))
+        app.after(lasts, lambda: app.change("Deployment", template=app.new_version()))
+
+    app.after(HOUR, lose_image)
+
+
+@entry(INCIDENTS)
+def lost_database(app: App) -> None:
+    """A good image arrives. At noon after its Pods have moved, a retired app loses its database.
+
+    From then on, its two replicas are Ready on no node. Its team deletes it two days later.
+    """
 
     def fail() -> None:
-        recover = app.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY)
-        app.after(5 * HOUR + 30 * MINUTE, recover)
+        app.watch("Pod", "ADDED", app.hang)
+        for pod in app.pods():
+            app.hang(pod)
+        app.after(2 * DAY, partial(app.api.delete, "Deployment", app.name, app.name))
 
-    first = (MONDAY + hour * HOUR + 30 * MINUTE - app.now()) % DAY
-    for day in range(days):
-        app.after(first + day * DAY, fail)
+    app.deploy(2)
+    app.declare(needs=0)
+    app.after(6 * HOUR, partial(new_image, app))
+    _when_replaced_at_night(app, timedelta(0), lambda: app.after(app.until(12 * HOUR), fail))
 
 
 @entry(INCIDENTS, soon=(MINUTE / 4, 3 * MINUTE))

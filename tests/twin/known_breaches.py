@@ -10,28 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from tests.support.known_failures import KnownFailure
 
-KNOWN_BREACHES: Mapping[tuple[str, int], KnownFailure] = {
-    ("", 127): KnownFailure(
-        "A faulty new node is interrupted before it counts as faulty, so a second rotation follows.",
-        "spread: a bad revision cost 2 nodes: ",
-    ),
-    ("move-first", 3008): KnownFailure(
-        "Two moved workloads keep crashing, so the watch drains no node in another node's last window.",
-        "expired: NodeClaim ",
-    ),
-    ("move-first", 3029): KnownFailure(
-        "The node waits for a Job in its last window, and its move then goes back from a bad image.",
-        "expired: NodeClaim ",
-    ),
-    ("move-first", 3058): KnownFailure(
-        "The image is repaired in the same window, and the trial replaces the faulty new node at once.",
-        "timing: NodeClaim ",
-    ),
-    ("recommended", 4026): KnownFailure(
-        "The node waits for Jobs in its last window, and its move then goes back from a deleted tag.",
-        "expired: NodeClaim ",
-    ),
-}
+KNOWN_BREACHES: Mapping[tuple[str, int], KnownFailure] = {}
 """The only breach that each of these clusters may have, by the variant's name and the seed."""
 
 

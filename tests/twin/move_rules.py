@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime
+from itertools import product
 
 from hooks.names import RETURNS
 from simulator.cluster.controllers.images import MISSING_IMAGES, listed
@@ -31,6 +32,20 @@ def long_outages_after_evictions(run: Timeline) -> Iterator[str]:
     for outage in long_outages(run):
         if outage.cause is Cause.OUR_EVICTION and limit_of(run, outage) is None:
             yield str(outage)
+
+
+def neighbours_lost_to_successors(run: Timeline) -> Iterator[str]:
+    """Yield each node that Karpenter consolidated into a move's successor, with an outage of over an hour."""
+    down = [outage for outage in long_outages(run) if outage.cause is Cause.CONSOLIDATION]
+    pods = (life[-1].obj for life in run.lives("Pod"))
+    hosts = {(namespace_of(pod), node_of(pod)) for pod in pods}
+    for drain in run.drains:
+        apps = sorted({outage.app for outage in down if node_of(outage.pod) == drain.node})
+        successors = [
+            move.record["successor"] for move in run.moves if move.at <= drain.at <= move.end
+        ]
+        if hosts.intersection(product(apps, successors)):
+            yield f"Karpenter consolidated {drain} into a successor, which took {', '.join(apps)} down"
 
 
 def limit_of(run: Timeline, outage: Outage) -> str | None:

@@ -16,6 +16,7 @@ from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
 from hooks.names import STATE
 from simulator.cluster.controller import Pace
+from simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from simulator.cluster.objects import annotations_of
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
@@ -34,6 +35,8 @@ PACE = Pace(register=timedelta(seconds=52), pod_start=timedelta(seconds=15), spr
 """A node is Ready a minute after its NodeClaim was created, and a Pod 15 seconds after it was scheduled."""
 _LONGEST_POLL_DELAY = 10 * MINUTE
 """The longest time without a sync while noderotation may start a rotation or close a node."""
+_SCRAPE_INTERVAL = 10 * MINUTE
+"""The metrics are also scraped after each change of a NodePool, and when the pager asks for it."""
 _AMPLE_WINDOWS = 5
 """While every node has more windows ahead than this, a quiet cluster gets a sync only every two hours."""
 
@@ -63,11 +66,8 @@ def play(
                 stack.callback(install_graceful_drain(stage, protect_last_replica=protects).die)
         for arrival in cluster.arrivals:
             stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
-        while stage.now() < cluster.end:
-            if not stage.cluster.step():
-                stage.cluster.jump(cluster.end, None if exact else stage.next_poll())
-        changes = stage.cluster.store.events_after(0)
-        return Timeline(cluster, changes, stage.deleted, stage.evictions)
+        stage.run_until(cluster.end, exact=exact)
+        return stage.timeline(cluster)
 
 
 class TwinStage(DirectStage):
@@ -79,6 +79,7 @@ class TwinStage(DirectStage):
         self._windows, self._lifetime = cluster.windows, cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
+        self._next_scrape = MONDAY
         self._delay, self._waits_end = cluster.deregistration, set[datetime]()
         self.cluster.store.listeners.append(self._note_change)
 
@@ -115,6 +116,32 @@ class TwinStage(DirectStage):
         for pool in pools:
             self.api.patch("NodePool", pool, {"spec": {"template": edit}})
 
+    def run_until(self, end: datetime, *, exact: bool) -> None:
+        while self.now() < end:
+            if not self.cluster.step():
+                self.evaluate_alerts()
+                self.cluster.jump(end, None if exact else self.next_poll())
+
+    def timeline(self, cluster: Cluster) -> Timeline:
+        person = self._administrator
+        return Timeline(
+            cluster,
+            self.cluster.store.events_after(0),
+            self.deleted,
+            self.evictions,
+            pages=[*person.own_pages, *person.pager.pages],
+            commands=person.commands,
+        )
+
+    def evaluate_alerts(self) -> None:
+        if not self.cluster.metacontroller.syncs:
+            return
+        now = self.now()
+        pager = self._administrator.pager
+        if now >= min(self._next_scrape, pager.due or self._next_scrape):
+            pager.evaluate(self.replicas[0].scrape(), now)
+            self._next_scrape = now + _SCRAPE_INTERVAL
+
     def next_poll(self) -> datetime:
         """Return the time of the next resync or retry. The longer nothing has changed, the later it is."""
         now = self.now()
@@ -128,6 +155,8 @@ class TwinStage(DirectStage):
         # It would also prolong the outage of a Pod that a move is about to send back.
         if any(annotations_of(e).get(STATE) == "moving" for e in self.api.find("NodeClaim")):
             latest = min(latest, now + MINUTE)
+        # And an alert for a coming expiry would never fire.
+        latest = min(latest, self._administrator.pager.due or latest)
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:
@@ -135,6 +164,8 @@ class TwinStage(DirectStage):
         return sum(window.end < oldest + self._lifetime for window in windows) > _AMPLE_WINDOWS
 
     def _note_change(self, event: StoreEvent) -> None:
+        if event.resource.kind == "NodePool":
+            self._next_scrape = event.at
         if event.resource.kind != "Event":
             self._changed = event.at
         elif event.obj["reason"] == "DeregistrationStarted":
@@ -144,15 +175,17 @@ class TwinStage(DirectStage):
 def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Object]:
     if setup is Setup.TUNED:
         lifetime, drift_budgets = "Never", tuned.drift_budgets(cluster)
+    elif setup is Setup.ALONE:
+        lifetime, drift_budgets = go(cluster.lifetime), []
     else:
-        # Without this budget, Karpenter would roll a bad image out to every node, at any hour.
         lifetime, drift_budgets = go(cluster.lifetime), [DRIFT_BUDGET]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
     pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
+    pool["metadata"]["annotations"] = {END_LOOPS: "true"}
     pool["spec"]["disruption"] = {
         "consolidationPolicy": cluster.consolidation,
-        "consolidateAfter": "5m",
+        "consolidateAfter": cluster.consolidate_after,
         "budgets": [*drift_budgets, {"nodes": "10%"}],
     }
     machines = node_class(name)

@@ -1,12 +1,16 @@
-"""Formats the results of many clusters as the tables of the docs."""
+"""Formats the results of many clusters as the tables of the docs.
+
+A few clusters decide every sum, so medians and counts of clusters come first.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from math import isinf
 from statistics import mean, median
 
-from tests.twin.clusters import Setup
+from tests.twin.clusters import Group, Setup
 from tests.twin.measures import (
     BRIEF_OUTAGE,
     BY_DAY,
@@ -22,64 +26,109 @@ from tests.twin.measures import (
     RETURNS,
 )
 from tests.twin.results import Result, sums
+from tests.twin.standstill import (
+    ALERT_HOURS,
+    ALL_PATCHED,
+    COMMANDS,
+    MOST_PATCHED,
+    NEEDLESS_PAGES,
+    PAGES,
+    SPARE,
+    UNPATCHED,
+)
 
 _OURS = Setup.NODEROTATION
 _OPPONENTS = (Setup.ALONE, Setup.TUNED)
-_GROUPS: dict[str, Callable[[Result], bool]] = {
-    "Default policy and graceful drain": lambda each: each.default_policy and each.graceful_drain,
-    "Large clusters": lambda each: each.pools > 1,
-    "Small clusters": lambda each: each.pools == 1,
-    "All clusters": lambda _: True,
+_MEDIANS = (OUTAGE, MOST_PATCHED, ALL_PATCHED, UNPATCHED, PAGES, SPARE, REPLACED, EVICTIONS)
+_OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
+    "An outage by day": (BY_DAY, bool),
+    "Over an hour of outage": (OUTAGE, lambda seconds: seconds > 3600),
+    "A node that never got the new image": (ALL_PATCHED, isinf),
+    "A page": (PAGES, bool),
+    "A page while nothing was down": (NEEDLESS_PAGES, bool),
+    "A command that a person had to run": (COMMANDS, bool),
+    "An expired node": (EXPIRED, bool),
+    "A forced Pod": (FORCED, bool),
+    "A killed Job": (KILLED, bool),
 }
-COUNTS = (KILLED, FORCED, EXPIRED, BY_HAND, REPLACED, EVICTIONS, NODE_HOURS)
-_OUTLIERS = 5
+_SUMS = (BY_DAY, PAGES, NEEDLESS_PAGES, ALERT_HOURS, COMMANDS, BY_HAND)
+_SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, REPLACED, SPARE, NODE_HOURS)
+_OUTLIERS = 3
 _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}
 """A workload is worse off if one of its measures is higher by this much."""
 
 
 def report(results: Sequence[Result]) -> Iterator[str]:
-    """Yield the lines of a description and a table for each group of clusters."""
-    for title, belongs in _GROUPS.items():
-        if group := [each for each in results if belongs(each)]:
-            yield from ("", f"## {title}", "", *_description(group))
-            yield from ("", *table(group), "", *causes_table(group), "")
-            yield from _outliers(group)
-            yield from _losers(group)
+    """Yield the lines of a description and the tables for each group of clusters."""
+    for group in Group:
+        members = [each for each in results if each.group == group.value]
+        if not members:
+            continue
+        yield from ("", f"## Group {group.value}")
+        for part in (_description, medians_table, clusters_table, _losers, sums_table, _outliers):
+            yield from ("", *part(members))
     yield from ("", "## Outages of over an hour with noderotation", "")
     for result in results:
         yield from (f"seed {result.seed}: {outage}" for outage in result.long_outages)
 
 
-def table(results: Sequence[Result]) -> Iterator[str]:
-    """Yield a Markdown table. "Better/worse" counts the clusters in which noderotation is lower or higher."""
-    opponents = " | ".join(f"{each.value} | Better/worse" for each in _OPPONENTS)
-    yield f"| | {_OURS.value} | {opponents} |"
-    yield "|---" * 6 + "|"
-    yield _row(results, BY_DAY, BY_DAY)
-    yield _row(results, "Hours of outage", OUTAGE, unit=3600)
-    yield _row(results, "Minutes in outages under an hour", BRIEF_OUTAGE, unit=60)
-    ours, *theirs = (median(each.value(setup, OUTAGE) for each in results) for setup in Setup)
-    cells = " | ".join(f"{value:,.0f} |" for value in theirs)
-    yield f"| Seconds of outage in the median cluster | {ours:,.0f} | {cells} |"
-    for name in COUNTS:
-        yield _row(results, name, name)
+def medians_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table. "Better, worse" counts the clusters where noderotation is lower or higher."""
+    opponents = (cell for each in _OPPONENTS for cell in (each.value, "Better, worse"))
+    yield from _header("In the median cluster", _OURS.value, *opponents)
+    for name in _MEDIANS:
+        ours = _values(results, _OURS, name)
+        if not ours:
+            continue
+        cells = [name, _figure(median(ours))]
+        for opponent in _OPPONENTS:
+            theirs = _values(results, opponent, name)
+            better = sum(own < other for own, other in zip(ours, theirs, strict=True))
+            worse = sum(own > other for own, other in zip(ours, theirs, strict=True))
+            cells += [_figure(median(theirs)), f"{better}, {worse}"]
+        yield _row(*cells)
 
 
-def causes_table(results: Sequence[Result]) -> Iterator[str]:
-    """Yield a Markdown table that divides the hours of outage by what began each outage."""
-    yield f"| Hours in outages that began with | {' | '.join(each.value for each in Setup)} |"
-    yield "|---" * 4 + "|"
+def clusters_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table that counts the clusters in which something happened at least once."""
+    yield from _header(f"Clusters, of {len(results)}, with", *(each.value for each in Setup))
+    for title, (name, occurs) in _OCCURRENCES.items():
+        counts = (sum(map(occurs, _values(results, setup, name))) for setup in Setup)
+        yield _row(title, *map(str, counts))
+
+
+def sums_table(results: Sequence[Result]) -> Iterator[str]:
+    """Yield a Markdown table of the sums, which also divides the outages by what began them."""
+
+    def row(title: str, name: str, unit: int = 1) -> str:
+        return _row(title, *(_figure(sums(results, setup)[name] / unit) for setup in Setup))
+
+    yield from _header("In all clusters together", *(each.value for each in Setup))
+    yield row("Hours of outage", OUTAGE, unit=3600)
     for cause, name in OUTAGE_BY_CAUSE.items():
-        cells = (f"{sums(results, setup)[name] / 3600:,.1f}" for setup in Setup)
-        yield f"| {cause.value} | {' | '.join(cells)} |"
+        yield row(f"Of those, after {cause.value}", name, unit=3600)
+    yield row("Minutes in outages under an hour", BRIEF_OUTAGE, unit=60)
+    for name in (*_SUMS, *_SUMS_OF_NODES_AND_PODS):
+        yield row(name, name)
 
 
-def _row(results: Sequence[Result], title: str, name: str, unit: int = 1) -> str:
-    cells = [title, f"{sums(results, _OURS)[name] / unit:,.0f}"]
-    for opponent in _OPPONENTS:
-        better = sum(each.value(_OURS, name) < each.value(opponent, name) for each in results)
-        worse = sum(each.value(_OURS, name) > each.value(opponent, name) for each in results)
-        cells += [f"{sums(results, opponent)[name] / unit:,.0f}", f"{better}/{worse}"]
+def _values(results: Sequence[Result], setup: Setup, name: str) -> list[float]:
+    return [each.value(setup, name) for each in results if each.has(name)]
+
+
+def _figure(value: float) -> str:
+    if isinf(value):
+        return "never"
+    if value < 10:
+        return f"{round(value, 1):g}"
+    return f"{value:,.0f}"
+
+
+def _header(*titles: str) -> tuple[str, str]:
+    return _row(*titles), "|---" * len(titles) + "|"
+
+
+def _row(*cells: str) -> str:
     return f"| {' | '.join(cells)} |"
 
 
@@ -98,6 +147,10 @@ def _description(results: Sequence[Result]) -> Iterator[str]:
         )
     for windows, count in sorted(Counter(each.windows_a_week for each in results).items()):
         yield f"With {windows} windows a week: {count}"
+    yield f"With the default consolidation: {sum(each.default_consolidation for each in results)}"
+    yield f"With a good new image: {sum(each.has(ALL_PATCHED) for each in results)}"
+    kinds = Counter(name.rpartition("-")[0] for each in results for name in each.arrivals)
+    yield f"Workloads and incidents: {', '.join(f'{n} {kind}' for kind, n in kinds.most_common())}"
 
 
 def _outliers(results: Sequence[Result]) -> Iterator[str]:

@@ -9,30 +9,29 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from simulator.cluster.scheduling.resources import amounts_of
-from tests.twin.clusters import DAY, Setup
+from tests.twin.clusters import Setup
+from tests.twin.drawing import group_of
 from tests.twin.measures import Outage, harm_by_workload, long_outages, measure
 from tests.twin.move_rules import limit_of
+from tests.twin.standstill import measure_standstill
 from tests.twin.timeline import Timeline, is_work, node_of
 from tests.twin.verdict import breaches
-
-_FORCED_BY_VARIANTS = {"strategy", "ageThreshold"}
 
 
 @dataclass(frozen=True)
 class Result:
     seed: int
+    group: str
     arrivals: list[str]
     pools: int
     nodes: int
-    """The number of nodes with Karpenter alone, one lifetime before the end."""
+    """The number of nodes with stock Karpenter at the end."""
     requested_share: float
     """The share of those nodes' CPUs that the workloads request."""
-    lifetime_days: int
     windows_a_week: int
-    default_policy: bool
-    graceful_drain: bool
+    default_consolidation: bool
     breaches: list[str]
-    measures: dict[str, dict[str, int]]
+    measures: dict[str, dict[str, float]]
     """The value of each measure, by set-up."""
     harm: dict[str, dict[str, dict[str, int]]]
     """The measures that concern a single workload, by set-up and workload."""
@@ -41,7 +40,10 @@ class Result:
     long_outages: list[str] = field(default_factory=list)
     """One sentence for each outage of over an hour in the run with noderotation."""
 
-    def value(self, setup: Setup, name: str) -> int:
+    def has(self, name: str) -> bool:
+        return all(name in each for each in self.measures.values())
+
+    def value(self, setup: Setup, name: str) -> float:
         return self.measures[setup.value][name]
 
     def to_line(self) -> str:
@@ -52,24 +54,24 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
     ours = runs[Setup.NODEROTATION]
     alone = runs[Setup.ALONE]
     cluster = alone.cluster
-    grown = cluster.end - cluster.lifetime
-    nodes = alone.before("Node", grown)
-    pods = (pod for pod in alone.before("Pod", grown) if is_work(pod) and node_of(pod))
+    nodes = alone.before("Node", cluster.end)
+    pods = (pod for pod in alone.before("Pod", cluster.end) if is_work(pod) and node_of(pod))
     requests = (pod["spec"]["containers"][0]["resources"]["requests"] for pod in pods)
     requested = sum(amounts_of(each)["cpu"] for each in requests)
     allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
     return Result(
         seed=cluster.seed,
+        group=group_of(cluster.seed).value,
         arrivals=[arrival.name for arrival in cluster.arrivals],
         pools=len(cluster.pools),
         nodes=len(nodes),
         requested_share=float(requested / allocatable),
-        lifetime_days=cluster.lifetime // DAY,
         windows_a_week=len(cluster.days),
-        default_policy=cluster.features.keys() <= _FORCED_BY_VARIANTS,
-        graceful_drain=cluster.graceful_drain,
+        default_consolidation=cluster == cluster.with_default_consolidation(),
         breaches=breaches(ours, alone),
-        measures={setup.value: dict(measure(run)) for setup, run in runs.items()},
+        measures={
+            setup.value: {**measure(run), **measure_standstill(run)} for setup, run in runs.items()
+        },
         harm={setup.value: harm_by_workload(run) for setup, run in runs.items()},
         variant=variant,
         long_outages=[_describe(ours, outage) for outage in long_outages(ours)],

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from math import inf
 from pathlib import Path
 
 from click.testing import CliRunner
 
 from tests.support.known_failures import KnownFailure
 from tests.twin.__main__ import main
-from tests.twin.clusters import Setup
+from tests.twin.clusters import Group, Setup
 from tests.twin.known_breaches import unexpected
-from tests.twin.measures import BRIEF_OUTAGE, BY_DAY, OUTAGE
-from tests.twin.report import COUNTS, has_a_workload_worse_off, table
+from tests.twin.measures import OUTAGE
+from tests.twin.report import clusters_table, has_a_workload_worse_off, medians_table, sums_table
 from tests.twin.results import Result
-
-MEASURES = (BRIEF_OUTAGE, BY_DAY, *COUNTS)
+from tests.twin.standstill import ALL_PATCHED
 
 
 def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
@@ -22,26 +23,33 @@ def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
     seconds = {setup.value: 3600 * each for setup, each in zip(Setup, hours, strict=True)}
     return Result(
         seed=seed,
+        group=Group.INCIDENTS.value,
         arrivals=["web"],
         pools=1,
         nodes=2,
         requested_share=0.5,
-        lifetime_days=14,
         windows_a_week=2,
-        default_policy=True,
-        graceful_drain=True,
+        default_consolidation=True,
         breaches=list(breaches),
-        measures={
-            setup: dict.fromkeys(MEASURES, 0) | {OUTAGE: each} for setup, each in seconds.items()
-        },
+        measures={setup: {OUTAGE: each} for setup, each in seconds.items()},
         harm={setup: {"web": {OUTAGE: each}} for setup, each in seconds.items()},
     )
 
 
 def test_the_table_shows_that_one_cluster_decides_a_sum() -> None:
-    rows = list(table([result(1, 2, 1, 2), result(2, 2, 1, 3), result(3, 0, 100, 0)]))
-    assert "| Hours of outage | 4 | 102 | 1/2 | 5 | 1/0 |" in rows
-    assert "| Seconds of outage in the median cluster | 7,200 | 3,600 | | 7,200 | |" in rows
+    results = [result(1, 2, 1, 2), result(2, 2, 1, 3), result(3, 0, 100, 0)]
+    assert "| Seconds of outage | 7,200 | 3,600 | 1, 2 | 7,200 | 1, 0 |" in medians_table(results)
+    assert "| Over an hour of outage | 2 | 1 | 2 |" in clusters_table(results)
+    assert "| Hours of outage | 4 | 102 | 5 |" in sums_table(results)
+
+
+def test_an_unfinished_rollout_counts_and_a_cluster_without_a_new_image_does_not() -> None:
+    plain = result(1, 0, 0, 0)
+    hours = zip(Setup, (inf, 1.2, 14), strict=True)
+    stalled = replace(plain, measures={setup.value: {ALL_PATCHED: each} for setup, each in hours})
+    results = [plain, plain, stalled]
+    assert f"| {ALL_PATCHED} | never | 1.2 | 0, 1 | 14 | 0, 1 |" in medians_table(results)
+    assert "| A node that never got the new image | 1 | 0 | 0 |" in clusters_table(results)
 
 
 def test_a_workload_is_compared_with_each_opponent() -> None:
@@ -58,7 +66,7 @@ def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: 
     assert "seed 9001: lost: a volume" in failed.output
     passed = CliRunner().invoke(main, [f"--read={first}", f"--read={rerun}"])
     assert passed.exit_code == 0
-    assert "| Hours of outage | 0 | 1 | 1/0 | 1 | 1/0 |" in passed.output
+    assert "| Hours of outage | 0 | 1 | 1 |" in passed.output
 
 
 def test_a_known_breach_must_occur_and_must_be_the_only_one() -> None:

@@ -4,13 +4,26 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
+from statistics import mean
 
 import pytest
 
 from tests.twin import catalogue, incidents
 from tests.twin.administrator import PATIENCE
-from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Cluster, Period, Setup
-from tests.twin.drawing import draw_cluster
+from tests.twin.clusters import (
+    DAY,
+    EVERY_DAY,
+    HOUR,
+    MINUTE,
+    MONDAY,
+    Arrival,
+    Cluster,
+    Group,
+    Period,
+    Setup,
+)
+from tests.twin.drawing import draw_cluster, group_of
 from tests.twin.measures import BY_DAY, BY_HAND, EXPIRED, OUTAGE, REPLACED, outages
 from tests.twin.playing import play
 from tests.twin.situations import app, counts, singles
@@ -39,8 +52,8 @@ def test_tuned_karpenter_waits_for_the_end_of_an_exclusion() -> None:
 def test_the_administrator_needs_the_same_time_for_a_bad_image_in_every_run(setup: Setup) -> None:
     image = app(incidents.bad_image, 3 * DAY, repair=6 * HOUR)
     run = play(replace(BRIEF, arrivals=[*singles(1), image]), setup)
-    # After the repair, noderotation replaces the faulty node before the administrator has to.
-    by_hand = setup is not Setup.NODEROTATION
+    # After the repair, only tuned Karpenter leaves the faulty node to the administrator.
+    by_hand = setup is Setup.TUNED
     assert abs(longest_outage(run) - (PATIENCE + 6 * HOUR + PATIENCE * by_hand)) < 3 * MINUTE
     assert counts(run, BY_HAND) == (int(by_hand),)
 
@@ -63,9 +76,38 @@ def test_the_administrator_does_not_notice_a_fault_without_an_alarm() -> None:
 
 @pytest.mark.slow
 def test_a_large_cluster_has_ten_to_twenty_nodes_in_two_nodepools() -> None:
-    cluster = draw_cluster(15)
+    cluster = draw_cluster(14)
     run = play(replace(cluster, duration=cluster.duration - cluster.lifetime), Setup.ALONE)
     nodes = run.before("Node", run.cluster.end)
     assert 10 <= len(nodes) <= 20
     assert len(set(map(pool_of, nodes))) == 2
     assert {life[0].obj["spec"]["expireAfter"] for life in run.lives("NodeClaim")} == {"2592000s"}
+
+
+def test_stock_karpenter_rolls_a_new_image_out_at_once() -> None:
+    image = app(incidents.new_image, DAY + 11 * HOUR)
+    run = play(replace(BRIEF, arrivals=[*singles(2), image], duration=2 * DAY), Setup.ALONE)
+    assert [(f"{drain.at:%a %H}", drain.drifted) for drain in run.drains] == [("Tue 11", True)] * 2
+
+
+def test_a_loop_of_consolidations_ends_after_three_attempts() -> None:
+    """The Pods fit on two nodes, unless the scheduler puts the smallest one on the emptier node."""
+    sizes = {"first": ("2800m", 0), "second": ("3300m", 5), "a": ("500m", 15), "b": ("1000m", 20)}
+    arrivals = [
+        Arrival(name, partial(catalogue.single, cpu=cpu), minute * MINUTE)
+        for name, (cpu, minute) in sizes.items()
+    ]
+    run = play(Cluster(arrivals, duration=DAY).with_default_consolidation(), Setup.ALONE)
+    # The loop alternates between two arrangements of the Pods.
+    assert [drain.disruption for drain in run.drains] == ["Underutilized"] * 2 * 3
+
+
+def test_the_groups_have_what_the_docs_say() -> None:
+    clusters = [draw_cluster(seed) for seed in range(1, 801)]
+    members = {group: [e for e in clusters if group_of(e.seed) is group] for group in Group}
+    assert 0.7 < mean(each == each.with_default_consolidation() for each in clusters) < 0.8
+    assert all(each.features == {} for each in members[Group.DEFAULT_POLICY])
+    strategies = [each.features["strategy"] for each in members[Group.RANDOM_POLICY]]
+    assert 0.4 < mean(each == "MoveFirst" for each in strategies) < 0.6
+    apps = [each.name for cluster in members[Group.ORDINARY] for each in cluster.arrivals[:-1]]
+    assert 0.04 < mean(not name.startswith("seasoned") for name in apps) < 0.07

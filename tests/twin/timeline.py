@@ -39,6 +39,10 @@ LASTING = "example.com/lasting"
 """On a Namespace: its workload's Pods can never be evicted."""
 BY_HAND = "example.com/deleted-by-hand"
 """On a NodeClaim: the administrator has deleted it."""
+GOOD_IMAGE = "example.com/good-image"
+"""On a node class: the latest image that was released as a patch, and that has no fault."""
+OWN_ALARM = "WorkloadsFail"
+"""The name of the alert that a team has without noderotation, for lasting outages and crash loops."""
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
 
 
@@ -65,6 +69,10 @@ def breaks(node: Obj, pod: Obj) -> bool:
 
 def node_of(pod: Obj) -> str:
     return str(pod["spec"].get("nodeName", ""))
+
+
+def may_run_in(pod: Obj, pool: str) -> bool:
+    return pod["spec"].get("nodeSelector", {}).get("pool") in {pool, None}
 
 
 def is_work(pod: Obj) -> bool:
@@ -132,9 +140,11 @@ class Cause(Enum):
     OUR_EVICTION = "noderotation's eviction"
     OUR_DELETE = "noderotation's deletion of a node"
     EXPIRY = "an expiry"
+    DRIFT = "Karpenter's drift"
+    CONSOLIDATION = "Karpenter's consolidation"
     CRASH = "a Pod that crashed or hung"
     OTHER = "something else"
-    """For example drift, consolidation, an interruption, a rollout or the administrator."""
+    """For example an interruption, a rollout or the administrator."""
 
 
 class Eviction(NamedTuple):
@@ -145,6 +155,27 @@ class Eviction(NamedTuple):
     uid: str
     accepted: bool
     refused_by_pdb: bool
+
+
+@dataclass
+class Page:
+    """An alert that has woken the administrator."""
+
+    alert: str
+    at: datetime
+    pool: str = ""
+    text: str = ""
+    resolved: datetime | None = None
+
+    def names_any_of(self, apps: Collection[str]) -> bool:
+        return any(f" {app}/" in self.text for app in apps)
+
+
+class Command(NamedTuple):
+    """What the administrator had to run, beyond the repair of a cause."""
+
+    at: datetime
+    text: str
 
 
 @dataclass(frozen=True)
@@ -216,10 +247,14 @@ class Drain:
         return self.at >= self.deadline
 
     @property
-    def drifted(self) -> bool:
-        """Whether Karpenter replaced the node because it had drifted."""
+    def disruption(self) -> str:
+        """Why Karpenter chose to remove the node: Drifted, Underutilized or Empty. Otherwise it is empty."""
         condition = condition_of(self.claim[-1].obj, "DisruptionReason") or {}
-        return condition.get("reason") == "Drifted"
+        return str(condition.get("reason", ""))
+
+    @property
+    def drifted(self) -> bool:
+        return self.disruption == "Drifted"
 
     @property
     def by_hand(self) -> bool:
@@ -229,7 +264,11 @@ class Drain:
     def cause(self) -> Cause:
         if self.ours:
             return Cause.OUR_DELETE
-        return Cause.EXPIRY if self.expired else Cause.OTHER
+        if self.expired:
+            return Cause.EXPIRY
+        if self.drifted:
+            return Cause.DRIFT
+        return Cause.CONSOLIDATION if self.disruption else Cause.OTHER
 
     @override
     def __str__(self) -> str:
@@ -266,9 +305,14 @@ class Timeline:
         changes: Sequence[StoreEvent],
         deleted: Collection[str],
         evictions: Sequence[Eviction],
+        *,
+        pages: Sequence[Page],
+        commands: Sequence[Command],
     ) -> None:
         self.cluster, self.changes, self._deleted = cluster, changes, deleted
         self.evictions = evictions
+        self.pages = sorted(pages, key=attrgetter("at"))
+        self.commands = commands
         self._lives: dict[str, dict[str, Life]] = defaultdict(lambda: defaultdict(Life))
         for change in changes:
             self._lives[change.resource.kind][uid_of(change.obj)].append(change)

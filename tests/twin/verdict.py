@@ -20,6 +20,7 @@ from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.move_rules import (
     long_outages_after_evictions,
     needless_returns,
+    neighbours_lost_to_successors,
     waits_after_returns,
 )
 from tests.twin.timeline import (
@@ -34,6 +35,7 @@ from tests.twin.timeline import (
     is_service,
     is_serving,
     is_work,
+    may_run_in,
     node_of,
     pool_of,
     time_of,
@@ -58,6 +60,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "balancer": load_balancer_faults(ours),
         "replica": lost_last_replicas(ours),
         "evicted": long_outages_after_evictions(ours),
+        "neighbour": neighbours_lost_to_successors(ours),
         "returned": needless_returns(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
@@ -194,7 +197,7 @@ def _broken(run: Timeline, at: datetime, pool: str) -> set[str]:
     """Return the NodePool's workloads with a Pod that cannot start, although they have run before."""
     worked = {_workload_of(life[0].obj) for life in run.lives("Pod") if life.first(is_serving)}
     pods = (pod for pod in run.before("Pod", at) if is_work(pod) and not is_serving(pod))
-    pods = (pod for pod in pods if pod["spec"]["nodeSelector"]["pool"] == pool)
+    pods = (pod for pod in pods if may_run_in(pod, pool))
     return {_workload_of(pod) for pod in pods if at - time_of(pod) > 10 * MINUTE} & worked
 
 

@@ -52,6 +52,10 @@ class Replica:
         for job in self._at_exit:
             job()
 
+    def scrape(self) -> str:
+        """Return what Prometheus would read."""
+        return self._client.get("/metrics", buffered=True).text
+
     def post(self, path: str, body: bytes) -> Reply:
         """Call one of its hooks."""
         headers = {"Authorization": f"Bearer {TOKEN}"}

@@ -1,0 +1,129 @@
+"""The measures that a controller loses by standing still: late patches, work for people, and spare nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timedelta
+from decimal import Decimal
+from itertools import groupby
+from math import ceil, inf
+from operator import attrgetter
+
+from simulator.cluster.objects import annotations_of, name_of, uid_of
+from simulator.cluster.scheduling.resources import amounts_of, requests_of
+from tests.twin.clusters import HOUR
+from tests.twin.measures import outages
+from tests.twin.timeline import GOOD_IMAGE, OWN_ALARM, Life, Timeline, is_work, node_of, pool_of
+
+MOST_PATCHED = "Hours until 90 % of the nodes have a new image"
+ALL_PATCHED = "Hours until all nodes have a new image"
+UNPATCHED = "Node-hours on an outdated image"
+PAGES = "Pages"
+NEEDLESS_PAGES = "Pages while nothing was down"
+ALERT_HOURS = "Hours with a critical alert of noderotation"
+COMMANDS = "Commands that a person had to run"
+SPARE = "Spare node-hours"
+
+
+def measure_standstill(run: Timeline) -> dict[str, float]:
+    """Return the measures. Those of the patches are missing if the cluster gets no good image."""
+    down = [period for _, period in outages(run)]
+    needless = (e for e in run.pages if not any(start <= e.at <= end for start, end in down))
+    return {
+        PAGES: len(run.pages),
+        NEEDLESS_PAGES: len(list(needless)),
+        ALERT_HOURS: _time_with_an_alert(run) / HOUR,
+        COMMANDS: len(run.commands),
+        SPARE: sum(_spare_node_hours(run, pool) for pool in run.cluster.pools),
+        **_measure_patches(run),
+    }
+
+
+def _time_with_an_alert(run: Timeline) -> timedelta:
+    total = timedelta(0)
+    counted_until = run.changes[0].at
+    for page in (page for page in run.pages if page.alert != OWN_ALARM):
+        end = max(page.resolved or run.cluster.end, counted_until)
+        total += end - max(page.at, counted_until)
+        counted_until = end
+    return total
+
+
+def _measure_patches(run: Timeline) -> dict[str, float]:
+    waits = sorted(hours_until_patched(run).values())
+    if not waits:
+        return {}
+    outdated_since: dict[str, datetime] = {}
+    for pool in run.cluster.pools:
+        for released in _releases(run, pool):
+            for life in _claims_at(run, pool, released):
+                outdated_since.setdefault(uid_of(life[0].obj), released)
+    spans = (run.end_of(run.life_of("NodeClaim", uid)) - at for uid, at in outdated_since.items())
+    return {
+        MOST_PATCHED: waits[ceil(0.9 * len(waits)) - 1],
+        ALL_PATCHED: waits[-1],
+        UNPATCHED: sum(span / HOUR for span in spans),
+    }
+
+
+def hours_until_patched(run: Timeline) -> dict[str, float]:
+    """Return by how long each NodeClaim outlived the release of its NodePool's first good image.
+
+    Only the old nodes are counted, so a spare new node does not improve a share. The time of a node that is
+    still there at the end is infinite.
+    """
+    waits = {}
+    for pool in run.cluster.pools:
+        for released in _releases(run, pool)[:1]:
+            for *_, last in _claims_at(run, pool, released):
+                is_gone = last.type == "DELETED"
+                waits[name_of(last.obj)] = (last.at - released) / HOUR if is_gone else inf
+    return waits
+
+
+def _releases(run: Timeline, pool: str) -> list[datetime]:
+    """Return when the NodePool's node class got a good image."""
+    life = next(life for life in run.lives("KWOKNodeClass") if name_of(life[0].obj) == pool)
+    by_image = groupby(life, lambda change: annotations_of(change.obj).get(GOOD_IMAGE))
+    return [next(changes).at for image, changes in by_image if image]
+
+
+def _claims_at(run: Timeline, pool: str, at: datetime) -> Iterator[Life]:
+    claims = (life for life in run.lives("NodeClaim") if pool_of(life[0].obj) == pool)
+    return (life for life in claims if life.before(at))
+
+
+def _spare_node_hours(run: Timeline, pool: str) -> float:
+    """Return the hours of the nodes that a tight packing of the scheduled Pods would not have needed."""
+    nodes: dict[str, Decimal] = {}
+    pods: dict[str, Decimal] = {}
+    hours = 0.0
+    spare = 0
+    since = run.changes[0].at
+    for at, changes in groupby(run.changes, attrgetter("at")):
+        hours += spare * (at - since) / HOUR
+        since = at
+        for _, _, change, resource, obj in changes:
+            if resource.kind == "Node" and pool_of(obj) == pool:
+                nodes[name_of(obj)] = amounts_of(obj["status"]["allocatable"])["cpu"]
+                if change == "DELETED":
+                    del nodes[name_of(obj)]
+            elif resource.kind == "Pod":
+                pods.pop(uid_of(obj), None)
+                if change != "DELETED" and is_work(obj) and node_of(obj) in nodes:
+                    pods[uid_of(obj)] = requests_of(obj)["cpu"]
+        needed = _nodes_needed(pods.values(), max(nodes.values(), default=Decimal(0)))
+        spare = max(len(nodes) - needed, 0)
+    return hours + spare * (run.cluster.end - since) / HOUR
+
+
+def _nodes_needed(requests: Iterable[Decimal], allocatable: Decimal) -> int:
+    """Return how many nodes the Pods fill if each, from the largest on, takes the first node that fits."""
+    free: list[Decimal] = []
+    for request in sorted(requests, reverse=True):
+        node = next((node for node, left in enumerate(free) if request <= left), None)
+        if node is None:
+            free.append(allocatable - request)
+        else:
+            free[node] -= request
+    return len(free)

@@ -1,0 +1,239 @@
+"""Ordinary troubles under the recommended set-up, with Karpenter's default consolidation.
+
+Each test asserts the right outcome, and ``docs/limits.md`` describes the known failures. The workloads arrive
+on Monday afternoon, and there is a window every night from 01:00 to 05:00.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+from math import isinf
+
+import pytest
+
+from simulator.cluster.objects import name_of, namespace_of
+from tests.support.known_failures import KnownFailure, assert_no_problems
+from tests.twin import catalogue, incidents, ordinary
+from tests.twin.apps import SMALL, App
+from tests.twin.clusters import (
+    DAY,
+    EVERY_DAY,
+    HOUR,
+    MINUTE,
+    SECOND_POOL,
+    Arrival,
+    Cluster,
+    Setup,
+)
+from tests.twin.measures import OUTAGE, measure
+from tests.twin.playing import play
+from tests.twin.situations import NEVER, app, singles
+from tests.twin.standstill import ALERT_HOURS, hours_until_patched, measure_standstill
+from tests.twin.timeline import OWN_ALARM, Timeline, node_of
+from tests.twin.variants import Variant
+from tests.twin.verdict import breaches
+
+pytestmark = pytest.mark.slow
+
+
+def cluster_of(*arrivals: Arrival, until: timedelta, lifetime: timedelta = 30 * DAY) -> Cluster:
+    cluster = Cluster(arrivals, duration=until, lifetime=lifetime, days=EVERY_DAY)
+    return Variant(recommended=True).applied_to(cluster).with_default_consolidation()
+
+
+def why_not_rotated(run: Timeline, claims: Collection[str]) -> str:
+    """Return the reasons with which the NodeClaims have missed their latest window."""
+    reasons = {}
+    for message in run.messages("WindowMissed"):
+        if (claim := message.split()[1]) in claims:
+            reasons[claim] = message.partition("Reason: ")[2].partition(".")[0]
+    return ", ".join(sorted(set(reasons.values())))
+
+
+def unpatched(run: Timeline) -> list[str]:
+    return [claim for claim, hours in hours_until_patched(run).items() if isinf(hours)]
+
+
+NEIGHBOURS = cluster_of(
+    app(incidents.half_empty_successor),
+    *singles(1, cpu="2700m"),
+    until=3 * DAY + 8 * HOUR,
+    lifetime=4 * DAY,
+)
+"""Two nodes that are 77 % and 69 % full. The registry fails while the first is rotated on Thursday."""
+
+
+@KnownFailure(
+    "Karpenter consolidates a healthy node into the half-empty successor.",
+    "neighbour: Karpenter consolidated NodeClaim .* into a successor, which took 2700m-0 down",
+).xfail
+def test_a_healthy_neighbour_stays_while_the_moved_pods_cannot_pull_their_images() -> None:
+    run = play(NEIGHBOURS)
+    assert run.moves[0].returned
+    assert_no_problems(breaches(run, run))
+    assert measure(run)[OUTAGE] == 0
+
+
+def test_the_neighbour_stays_if_consolidation_is_paused_around_the_windows() -> None:
+    def pause_consolidation(it: App) -> None:
+        pause = {
+            "nodes": "0",
+            "reasons": ["Underutilized"],
+            "schedule": "0 1 * * *",
+            "duration": "5h",
+        }
+        budgets = [*it.api.get("NodePool", it.pool)["spec"]["disruption"]["budgets"], pause]
+        it.api.patch("NodePool", it.pool, {"spec": {"disruption": {"budgets": budgets}}})
+
+    run = play(replace(NEIGHBOURS, arrivals=[*NEIGHBOURS.arrivals, app(pause_consolidation)]))
+    assert run.moves[0].returned
+    assert measure(run)[OUTAGE] == 0
+
+
+def test_stock_karpenter_has_no_outage_in_that_night() -> None:
+    arrivals = [*NEIGHBOURS.arrivals, app(incidents.registry_outage, 3 * DAY)]
+    assert measure(play(replace(NEIGHBOURS, arrivals=arrivals), Setup.ALONE))[OUTAGE] == 0
+
+
+def stopped(stop: str | None) -> Cluster:
+    return replace(NEIGHBOURS, arrivals=[app(incidents.stopped_move, stop=stop)])
+
+
+_LOST = KnownFailure(
+    "A stopped move sends no Pod back, and Karpenter deletes the old node as empty.",
+    r"The outage took 3\d\d minutes instead of 1\d, and the old node was deleted as Empty",
+).xfail
+
+
+@pytest.mark.parametrize(
+    "stop", ["suspend", pytest.param("pause", marks=_LOST), pytest.param("abort", marks=_LOST)]
+)
+def test_stopping_in_mid_move_is_no_worse_than_doing_nothing(stop: str) -> None:
+    run = play(stopped(stop))
+    minutes = measure(run)[OUTAGE] // 60
+    otherwise = measure(play(stopped(None)))[OUTAGE] // 60
+    lost = (drain for drain in run.drains if drain.node == run.moves[0].node)
+    fate = next((f"deleted as {drain.disruption}" for drain in lost), "kept")
+    problem = (
+        f"The outage took {minutes} minutes instead of {otherwise}, and the old node was {fate}"
+    )
+    assert_no_problems([problem] if minutes > otherwise else [])
+
+
+def messy_cluster() -> Cluster:
+    """Return 17 full nodes with 51 apps. Nine nodes have one untidy app each."""
+    untidy = [
+        app(catalogue.deleted_tag, repair=NEVER, cpu=SMALL),
+        app(ordinary.locking),
+        app(ordinary.full_quota),
+        app(catalogue.pinned, cpu=SMALL),
+        app(ordinary.daily_crash, hour=2),
+        app(catalogue.slow, cpu=SMALL),
+        app(catalogue.never_ready, cpu=SMALL),
+        app(catalogue.rollouts, minute=3, kind="Deployment"),
+    ]
+    tidy = [Arrival(f"small-{n}", partial(catalogue.single, cpu=SMALL)) for n in range(8)]
+    # This app comes last, so that no other takes the capacity for the Pod of its new version.
+    stuck_release = app(catalogue.unfinished_rollout, paused=False)
+    neighbours_cpu = {"rollouts": "1400m", stuck_release.name: "1200m"}
+    arrivals = []
+    for node, first in enumerate((*untidy, *tidy, stuck_release)):
+        created = 14 * HOUR + 2 * node * MINUTE
+        large = partial(catalogue.single, cpu=neighbours_cpu.get(first.name, "1600m"))
+        arrivals.append(first._replace(after=created))
+        arrivals += [Arrival(f"large-{node}-{n}", large, created) for n in range(2)]
+    return cluster_of(*arrivals, app(incidents.new_image, 3 * DAY), until=17 * DAY)
+
+
+def test_stock_karpenter_patches_the_messy_cluster_within_hours() -> None:
+    run = play(replace(messy_cluster(), duration=4 * DAY), Setup.ALONE)
+    hours = hours_until_patched(run).values()
+    assert len(hours) == 17
+    assert max(hours) < 3
+
+
+@KnownFailure(
+    "After two returns, an untidy app's node waits for its last window, and a critical alert keeps firing.",
+    r"Unpatched: .*locking.* \(WaitingAfterReturn\)\. Pages: NodeRotationMoveReturned, for 3\d\d hours",
+).xfail
+def test_the_messy_cluster_is_patched_in_two_weeks_without_a_page() -> None:
+    """Only the node of the app without an image may stay."""
+    run = play(messy_cluster())
+    end = run.cluster.end
+    (stranded,) = run.before("Pod", end, "deleted-tag")
+    # A Node's name contains the name of its NodeClaim.
+    left = [claim for claim in unpatched(run) if claim not in node_of(stranded)]
+    pods = (pod for pod in run.before("Pod", end) if any(claim in node_of(pod) for claim in left))
+    alerts = ", ".join(sorted({page.alert for page in run.pages}))
+    problem = (
+        f"Unpatched: the nodes of {', '.join(map(namespace_of, pods))} ({why_not_rotated(run, left)})."
+        f" Pages: {alerts}, for {measure_standstill(run)[ALERT_HOURS]:.0f} hours"
+    )
+    assert run.commands == []
+    assert_no_problems([problem] if left or run.pages else [])
+
+
+TENANT = cluster_of(
+    *singles(2),
+    *(each._replace(pool=SECOND_POOL) for each in singles(2, cpu="2400m")),
+    app(incidents.broken_tenant, DAY + 11 * HOUR, lasts=2 * DAY),
+    app(incidents.new_image, DAY + 12 * HOUR)._replace(pool=SECOND_POOL),
+    until=4 * DAY + 6 * HOUR,
+)
+"""The tenant's image is missing from Tuesday noon to Thursday noon. The run ends after Friday's window."""
+
+
+@KnownFailure(
+    "The waits after two returns outlast the repair, in every NodePool that runs the workload.",
+    r"4 nodes were not rotated \(WaitingAfterReturn\)",
+).xfail
+def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_its_fix() -> None:
+    run = play(TENANT)
+    assert run.moves[0].failed == {"broken-tenant"}
+    assert run.commands == []
+    left = unpatched(run)
+    problem = f"{len(left)} nodes were not rotated ({why_not_rotated(run, left)})"
+    assert_no_problems([problem] if left else [])
+
+
+def pin_the_first_image(it: App) -> None:
+    it.api.patch("KWOKNodeClass", it.pool, {"spec": {"image": "first"}})
+
+
+@pytest.fixture(scope="module")
+def weak_image() -> Timeline:
+    """Return a run with six nodes, whose new image fails on Tuesday at 09:00. Nobody deletes a node."""
+    webs = (Arrival(f"web-{n}", catalogue.web) for n in range(3))
+    image = app(incidents.weak_image, repair=NEVER)
+    pin = app(pin_the_first_image, DAY + 9 * HOUR + 30 * MINUTE)
+    run = play(cluster_of(*webs, image, pin, until=2 * DAY + 6 * HOUR))
+    assert run.bad_nodes
+    return run
+
+
+@KnownFailure(
+    "A new image reaches every node before it has met a day's load.", "6 of 6 nodes"
+).xfail
+def test_an_image_that_fails_under_load_is_on_one_node(weak_image: Timeline) -> None:
+    count = len(weak_image.bad_nodes)
+    assert_no_problems([f"{count} of 6 nodes had the image"] if count > 1 else [])
+
+
+@KnownFailure("Nothing watches a revision after its rollout.", "No alert of noderotation").xfail
+def test_an_image_that_fails_under_load_causes_a_page(weak_image: Timeline) -> None:
+    ours = [page for page in weak_image.pages if page.alert != OWN_ALARM]
+    assert_no_problems([] if ours else ["No alert of noderotation fired"])
+
+
+@KnownFailure(
+    "The PDBs of the dead Pods make noderotation skip every faulty node.",
+    r"6 faulty nodes are left \(DisruptionNotAllowed\)",
+).xfail
+def test_the_faulty_nodes_are_replaced_after_the_old_image_is_pinned(weak_image: Timeline) -> None:
+    claims = weak_image.before("NodeClaim", weak_image.cluster.end)
+    left = [name_of(claim) for claim in claims if claim["status"]["imageID"] != "first"]
+    problem = f"{len(left)} faulty nodes are left ({why_not_rotated(weak_image, left)})"
+    assert_no_problems([problem] if left else [])
