@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from tests.compatibility.clusters import Json
 from tests.compatibility.marks import PLACEHOLDER, SYNCED_POOL, lane_prefixes, note
 from tests.support.live import CLAIM, NODE, POD, POOL
+from tests.support.workloads import app_of, is_ready
 
 Objects = Mapping[str, Mapping[str, Json]]
 
@@ -21,7 +22,11 @@ def faults(objects: Objects, claim: Json) -> Iterator[str]:
             yield f"{name} was deleted with Pods on its node"
         return
     yield from (f"{name} was deleted beside {other}" for other in _draining(objects) - lanes.keys())
-    if note(pool, "rotation-mode", lanes[name]) is None and not _has_successor(objects, claim):
+    if note(pool, "moves-first", lanes[name]):
+        yield from (
+            f"{name} was deleted before {pod} had moved" for pod in _unmoved(objects, claim)
+        )
+    elif note(pool, "rotation-mode", lanes[name]) is None and not _has_successor(objects, claim):
         yield f"{name} was deleted without a successor"
 
 
@@ -43,6 +48,12 @@ def _lives_on(objects: Objects, claim: Json) -> list[str]:
         if not name.startswith(PLACEHOLDER)
         if all(one["kind"] != "DaemonSet" for one in pod["metadata"]["ownerReferences"])
     ]
+
+
+def _unmoved(objects: Objects, claim: Json) -> list[str]:
+    """Return the Pods that are still on the NodeClaim's node, and the replacements that are not Ready."""
+    unready = [name for name, pod in objects[POD].items() if app_of(pod) and not is_ready(pod)]
+    return _lives_on(objects, claim) + unready
 
 
 def _has_successor(objects: Objects, claim: Json) -> bool:

@@ -31,10 +31,19 @@ ON_POOLS: Final = (
     "for-drift",
     "waiting",
     "refused",
+    "moves-first",
+    "has-primary",
 )
-ON_NODES: Final = ("surge-for", "do-not-disrupt-owned", "cordoned", "closed-at", "deregistered-at")
+ON_NODES: Final = (
+    "surge-for",
+    "do-not-disrupt-owned",
+    "cordoned",
+    "closed-at",
+    "closed-for",
+    "deregistered-at",
+)
 EXCLUDED: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
-IN_FLIGHT: Final = frozenset({"pending", "draining"})
+IN_FLIGHT: Final = frozenset({"pending", "moving", "draining"})
 
 
 def note(thing: Json, key: str, lane: str = "") -> str | None:

@@ -22,6 +22,7 @@ from tests.compatibility.clusters import Cluster, read, text_of
 from tests.compatibility.drains import Drain
 from tests.compatibility.evictions import denials, evictions
 from tests.compatibility.histories import answers, continued, endings, histories
+from tests.compatibility.moves import moves, reports
 from tests.compatibility.overlays import documented
 from tests.compatibility.policies import meaning
 from tests.compatibility.releases import RELEASED
@@ -34,9 +35,9 @@ from tests.protocol.policies import good
 from tests.simulator.demo import runs as demo
 
 NOT_STORED: Final = frozenset(
-    {names.WORKLOAD_LABEL, names.AWAIT_LABEL, names.DRAIN_ROLLOUT_TIMEOUT}
+    {names.WORKLOAD_LABEL, names.AWAIT_LABEL, names.DRAIN_ROLLOUT_TIMEOUT, names.INVENTORY_CHANGE}
 )
-"""The keys that only users write, and that no journey needs."""
+"""The keys that only users or earlier releases write, and that no journey needs."""
 
 
 def main(version: str) -> None:
@@ -47,6 +48,7 @@ def main(version: str) -> None:
         rotations = _clusters(folder / "rotations.json", stored.rotations())
         deployments = _clusters(folder / "deployments.json", stored.deployments())
         guarded = _clusters(folder / "safeguards.json", safeguards())
+        moving = _clusters(folder / "moves.json", moves())
         history = _clusters(folder / "histories.json", histories())
         waits = _clusters(folder / "evictions.json", evictions())
         denied = {title: denials(one) for title, one in waits.items()}
@@ -71,6 +73,7 @@ def main(version: str) -> None:
     clusters = {"rotations": rotations, "safeguards": guarded, "deployments": deployments}
     told = {kind: telling(clusters[kind], tell) for kind, tell in TOLD.items()}
     _write(folder / "told.json", told)
+    _write(folder / "move_reports.json", reports(moving.values()))
     overlays = "\n---\n".join(documented())
     (folder / "overlays.yaml").write_text(f"{overlays}\n", encoding="utf-8")
     with TemporaryDirectory() as place:
@@ -80,13 +83,13 @@ def main(version: str) -> None:
     if missing := unrecorded_keys(folder):
         sys.exit(
             f"No recorded cluster has {', '.join(missing)}. Add a journey that stores each of these to "
-            f"tests/compatibility/safeguard_journeys.py, delete {folder}, and record again."
+            f"tests/compatibility/safeguard_journeys.py or moves.py, delete {folder}, and record again."
         )
 
 
 def unrecorded_keys(folder: Path) -> list[str]:
     """Return the annotations and labels in ``hooks/names.py`` that no cluster in the folder has."""
-    files = ("rotations", "safeguards", "deployments", "evictions", "histories")
+    files = ("rotations", "safeguards", "moves", "deployments", "evictions", "histories")
     text = "".join((folder / f"{name}.json").read_text(encoding="utf-8") for name in files)
     constants = {value for value in vars(names).values() if isinstance(value, str)}
     keys = {value for value in constants if value.startswith((names.PREFIX, names.DRAIN_PREFIX))}

@@ -5,10 +5,14 @@ from __future__ import annotations
 import copy
 import json
 from collections.abc import Mapping
+from contextlib import AbstractContextManager
 from datetime import datetime
 from typing import Final
+from unittest.mock import patch
 
+from hooks.rotation.model.holds import QueryResult
 from hooks.settings import read_settings
+from hooks.sync.hold_queries import HoldQueries
 from hooks.sync.nodepool import NodePoolSync
 from tests.compatibility.clusters import Cluster, Json
 from tests.compatibility.deletions import faults
@@ -35,19 +39,27 @@ TURNS: Final = frozenset(
     }
 )
 """Events that tell of a rotation's course; the others are about settings, or hints."""
+QUIET: Final = QueryResult()
+
+
+def prometheus_returns(result: QueryResult) -> AbstractContextManager[object]:
+    """Return a context in which every query of ``safety.holdWhile`` has this result."""
+    return patch.object(HoldQueries, "__call__", lambda _self, queries: [result] * len(queries))
 
 
 class Continuation:
     """One stored cluster under the hook of today; ``faults`` are broken promises, in words."""
 
     turns: frozenset[str] = TURNS
+    surroundings: type[Surroundings] = Surroundings
+    query_result: QueryResult = QUIET
 
     def __init__(self, stored: Cluster) -> None:
         objects = copy.deepcopy(stored.objects)
         self.cluster = Stage(objects, objects.pop(POLICIES, {}))
         self.cluster.now = stored.now
         self.cluster.watch = self._watch
-        self.around = Surroundings(self.cluster)
+        self.around = self.surroundings(self.cluster)
         # A new node must not get the name of a stored one.
         numbers = (name.removeprefix("new-") for name in objects[CLAIM])
         self.around.born = max((int(number) for number in numbers if number.isdigit()), default=0)
@@ -78,7 +90,8 @@ class Continuation:
         if request is None:
             return True
         before = self._versions()
-        body = self.hook(json.dumps(request).encode(), deadline=0.0)
+        with prometheus_returns(self.query_result):
+            body = self.hook(json.dumps(request).encode(), deadline=0.0)
         self.cluster.apply(request, body)
         self.around.act()
         again = float(json.loads(body)["resyncAfterSeconds"])

@@ -7,6 +7,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from typing_extensions import override
+
 from hooks import names
 from hooks.cluster.errors import ClusterError, Refused, Unavailable
 from tests.support import load_balancers, pulls, scene
@@ -15,17 +17,19 @@ from tests.support.happenings import (
     DECIDED,
     always,
     announced,
+    bound,
     brings,
     delete_policy,
     on,
+    wait,
 )
 from tests.support.job_worlds import busy
 from tests.support.journeys import full
-from tests.support.live import CLAIM, POOL
+from tests.support.live import CLAIM, NODE, POD, POOL, Json
 from tests.support.mishaps import Journey, Run
 from tests.support.stage import Stage
 from tests.support.workloads import replica, set_ready, with_replicas
-from tests.support.world import YOUNG, World, node, nodeclaim, policy
+from tests.support.world import DUE, YOUNG, World, node, nodeclaim, policy, workload
 
 WEB: Final = "bb2bd496"
 """The hash of the ReplicaSet ``default/web`` in the annotations that reserve workloads."""
@@ -97,6 +101,63 @@ def _degraded_during_the_surge() -> World:
     return world
 
 
+def _slow_to_stop() -> World:
+    """Return a world whose Pod of ``db`` has ten minutes to stop, in a drain that may take an hour."""
+    world = safety.long_drain(safety.one_node())
+    world.pods[-1]["spec"]["terminationGracePeriodSeconds"] = 600
+    return world
+
+
+def _prefers_spread() -> World:
+    """Return a world whose Pod prefers a node without another Pod of its workload."""
+    pod = replica("web", "old")
+    term = {"topologyKey": names.HOSTNAME_LABEL, "labelSelector": {"matchLabels": {"app": "web"}}}
+    preferred = [{"weight": 100, "podAffinityTerm": term}]
+    pod["spec"]["affinity"] = {
+        "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}
+    }
+    world = scene.idle()
+    scene.drop(world.pods, "web-1")
+    return with_replicas(world, pod)
+
+
+class _WorldWithPrimary(World):
+    @override
+    def live(self) -> dict[str, dict[str, Json]]:
+        budget = {
+            "apiVersion": "policy/v1",
+            "kind": "PodDisruptionBudget",
+            "metadata": {"name": "primary", "namespace": "default", "resourceVersion": "900"},
+            "spec": {"selector": {"matchLabels": {"role": "primary"}}, "minAvailable": 1},
+            "status": {"desiredHealthy": 1, "expectedPods": 1},
+        }
+        return super().live() | {"poddisruptionbudgets": {"default/primary": budget}}
+
+
+def _database() -> World:
+    """Return a world whose due node runs a database's primary. The replica runs on another node."""
+    world = scene.idle()
+    for name, claim, role in (("pg-0", "old", "primary"), ("pg-1", "young", "replica")):
+        pod = workload(name, claim, "200m", "256Mi", name="pg")
+        pod["metadata"]["ownerReferences"][0]["kind"] = "StatefulSet"
+        pod["metadata"]["labels"] = {"role": role}
+        set_ready(pod, DUE)
+        world.pods.append(pod)
+    return _WorldWithPrimary(**vars(world))
+
+
+def fail_over(stage: Stage) -> None:
+    """Promote the database's replica if the primary's node is cordoned, as an operator does."""
+    pods = stage.objects[POD]
+    first = pods.get("default/pg-0")
+    if first is None or first["metadata"]["labels"]["role"] != "primary":
+        return
+    if stage.objects[NODE][first["spec"]["nodeName"]]["spec"].get("unschedulable"):
+        for pod, role in ((first, "replica"), (pods["default/pg-1"], "primary")):
+            pod["metadata"]["labels"]["role"] = role
+            stage.touch(pod)
+
+
 def _add_cooling_pool(run: Run) -> None:
     """Add a NodePool that has just rotated a node with a Pod of ``web``."""
     other = copy.deepcopy(run.cluster.pool)
@@ -118,6 +179,11 @@ def _fail(verb: str, error: ClusterError) -> Callable[[Run], None]:
 
 def _claim_has(key: str) -> Callable[[Stage], bool]:
     return lambda stage: key in stage.notes(stage.objects[CLAIM]["old"])
+
+
+def after(time: str) -> Callable[[Stage], bool]:
+    """Return the condition that this time of the journeys' first day has passed."""
+    return lambda stage: stage.now > f"2026-11-29T{time}Z"
 
 
 JOURNEYS: Final = (
@@ -165,7 +231,7 @@ JOURNEYS: Final = (
         _two_idle_nodes,
         (
             *on(always, _fail("get replicasets", Unavailable("the connection was reset"))),
-            *on(lambda stage: stage.now > "2026-11-29T20:00:05Z", delete_policy),
+            *on(after("20:00:05"), delete_policy),
         ),
     ),
     Journey("registration", _registers_again),
@@ -185,5 +251,17 @@ JOURNEYS: Final = (
     ),
     Journey("refused write", scene.idle, on(always, _fail("patch nodes", Refused(403, "denied")))),
     Journey("requested", _requested),
+    Journey("watch", lambda: safety.unproven(safety.two_nodes())),
+    Journey("long grace", _slow_to_stop),
+    Journey("failover", _database, on(after("20:01:00"), delete_policy)),
+    Journey(
+        "relaxed spread",
+        _prefers_spread,
+        (
+            *on(always, brings(wanted=False)),
+            *on(_claim_has(names.SPREAD_RELAXED), brings(wanted=True)),
+        ),
+    ),
+    Journey("unready successor", scene.idle, on(bound, wait(16)), ready=False),
 )
 """Nothing is recorded after a journey has lost its policy."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from typing_extensions import override
@@ -13,10 +13,10 @@ from typing_extensions import override
 from tests.compatibility.clusters import Cluster, Json, Objects
 from tests.compatibility.marks import PREFIX
 from tests.compatibility.rotations import POLICIES, TURNS, Continuation
-from tests.compatibility.safeguard_journeys import JOURNEYS
+from tests.compatibility.safeguard_journeys import JOURNEYS, fail_over
 from tests.support import pulls
 from tests.support.live import POD
-from tests.support.mishaps import Run
+from tests.support.mishaps import Journey, Run
 
 KEYS: Final = frozenset(
     PREFIX + key
@@ -25,6 +25,14 @@ KEYS: Final = frozenset(
         *("last-chance", "for-drift", "drift-probe", "closed-at", "pre-pull"),
         *("shortages", "awaited", "ahead-until", "health-unknown", "registered-since"),
         *("deregistered-at", "larger-node", "waited-attempt", "refused", "due", "renewed-before"),
+        *(
+            "watched",
+            "has-primary",
+            "failovers",
+            "spread-relaxed",
+            "longest-grace",
+            "failure-cause",
+        ),
     )
 )
 """The annotations whose states are recorded. The state of a plain rotation is in ``rotations.json``."""
@@ -32,12 +40,19 @@ KEYS: Final = frozenset(
 
 def safeguards() -> dict[str, Cluster]:
     """Return the clusters after each sync of the journeys in which the annotations of KEYS are new."""
+    return distinct_states(JOURNEYS, _progress)
+
+
+def distinct_states(
+    journeys: Iterable[Journey], progress: Callable[[Objects], Iterable[str]]
+) -> dict[str, Cluster]:
+    """Return the clusters after each sync whose ``progress`` is new in its journey."""
     found: dict[str, Cluster] = {}
-    for journey in JOURNEYS:
+    for journey in journeys:
         run, seen = Run(journey), {frozenset[str]()}
         while not run.ended:
             run.round()
-            state = frozenset(_progress(run.cluster.objects))
+            state = frozenset(progress(run.cluster.objects))
             if state not in seen and run.cluster.policies:
                 seen.add(state)
                 objects = {**run.cluster.objects, POLICIES: run.cluster.policies}
@@ -58,7 +73,10 @@ def _progress(objects: Objects) -> Iterator[str]:
 
 
 class Guarded(Continuation):
-    """A continuation that also reports the safeguards' Events. Jobs finish after its first sync."""
+    """A continuation that also reports the safeguards' Events.
+
+    Jobs finish after its first sync, and a database fails over when its primary's node is cordoned.
+    """
 
     turns = TURNS | {
         *("VerificationFailed", "RotationHalted", "RotationResumed", "RotationPostponed"),
@@ -74,6 +92,7 @@ class Guarded(Continuation):
         finished = [name for name, pod in pods.items() if self.jobs_finish and _is_of_a_job(pod)]
         for name in finished:
             del pods[name]
+        fail_over(self.cluster)
         return at_rest and not finished
 
 

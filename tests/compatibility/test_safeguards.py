@@ -8,17 +8,18 @@ from __future__ import annotations
 
 import copy
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
 from structlog.testing import capture_logs
 
 from tests.cluster.kubeconfigs import kubeconfig
-from tests.compatibility.clusters import Cluster, Json, read
+from tests.compatibility import releases
+from tests.compatibility.clusters import Cluster, Json
 from tests.compatibility.marks import EXCLUDED, PREFIX, left, note
 from tests.compatibility.program import says
-from tests.compatibility.releases import files
 from tests.compatibility.rotations import POLICIES
 from tests.compatibility.safeguard_journeys import SHORT_SINCE
 from tests.compatibility.safeguards import Guarded
@@ -26,6 +27,9 @@ from tests.forecast.served import serving
 from tests.support import pulls
 from tests.support.live import CLAIM, NODE, POD, POOL
 from tests.support.surroundings import edit_template, later
+from tests.support.workloads import set_ready
+
+each = partial(releases.each, "safeguards.json")
 
 
 @pytest.fixture(autouse=True)
@@ -37,27 +41,6 @@ def _no_log() -> Iterator[None]:
 def _record(stored: Cluster, kind: str, name: str, key: str) -> Json:
     found: Json = json.loads(note(stored.objects[kind][name], key) or "{}")
     return found
-
-
-def each(
-    journeys: str, chosen: Callable[[Cluster], object] = bool, since: tuple[int, ...] = ()
-) -> pytest.MarkDecorator:
-    """Run the test for the chosen clusters of the journeys "a|b".
-
-    Each release from the version ``since`` on must have stored one.
-    """
-    cases: list[object] = []
-    for path in files("safeguards.json"):
-        if tuple(map(int, path.parent.name.split("."))) < since:
-            continue
-        found = [
-            pytest.param(stored, id=f"{path.parent.name}: {title}")
-            for title, stored in read(path).items()
-            if title.partition(",")[0] in journeys.split("|") and chosen(stored)
-        ]
-        assert found, f"{path} has no such cluster of the journeys {journeys!r}."
-        cases += found
-    return pytest.mark.parametrize("stored", cases)
 
 
 def _sync(course: Guarded, times: int, seconds_apart: int = 1) -> list[str]:
@@ -328,3 +311,44 @@ def test_the_wait_for_the_load_balancers_continues(stored: Cluster) -> None:
     course.cluster.now = later(began, 31)
     _sync(course, 3)
     assert pulls.is_deleted(course.cluster)
+
+
+def _is_watched_before_the_next_delete(stored: Cluster) -> bool:
+    pool = stored.objects[POOL]["api"]
+    return bool(note(pool, "watched")) and "other" in stored.objects[CLAIM]
+
+
+@each("watch", _is_watched_before_the_next_delete, since=(0, 5))
+def test_a_watched_pod_that_fails_delays_the_next_drain_until_it_recovers(stored: Cluster) -> None:
+    def after_a_crash(cluster: Cluster) -> Guarded:
+        course = Guarded(cluster)
+        course.around.failing = frozenset({"web"})
+        status = course.cluster.objects[POD]["default/web-of-old"]["status"]
+        status["conditions"][0] |= {"status": "False", "lastTransitionTime": cluster.now}
+        crashing = {"waiting": {"reason": "CrashLoopBackOff"}}
+        status["containerStatuses"] = [{"name": "app", "state": crashing}]
+        _sync(course, 15)
+        return course
+
+    assert "other" not in after_a_crash(_without(stored, "watched")).cluster.objects[CLAIM]
+    course = after_a_crash(stored)
+    assert "deletionTimestamp" not in course.cluster.objects[CLAIM]["other"]["metadata"]
+
+    pod = course.cluster.objects[POD]["default/web-of-old"]
+    del pod["status"]["containerStatuses"]
+    set_ready(pod, course.cluster.now)
+    course.cluster.touch(pod)
+    assert course.to_rest().endswith("RotationCompleted, over")
+
+
+@each("failover", lambda stored: note(stored.objects[CLAIM]["old"], "failovers"), since=(0, 5))
+def test_a_former_primary_keeps_its_node_until_another_pod_has_the_role(stored: Cluster) -> None:
+    course = Guarded(stored)
+    pods = course.cluster.objects[POD]
+    pods["default/pg-0"]["metadata"]["labels"]["role"] = "replica"
+    _sync(course, 5, seconds_apart=10)
+    assert not pulls.is_deleted(course.cluster)
+
+    pods["default/pg-1"]["metadata"]["labels"]["role"] = "primary"
+    course.cluster.touch(pods["default/pg-1"])
+    assert course.to_rest().endswith("RotationCompleted, over")

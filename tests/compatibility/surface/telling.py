@@ -51,7 +51,7 @@ def of_rotation(stored: Cluster, kind: type[Continuation] = Continuation) -> Out
         reasons = _reasons(course)
         taken = course.to_rest()
         return taken, {
-            "events": _events(course.cluster.events),
+            "events": reported_events(course.cluster.events),
             "log": lines(),
             "reason": reasons,
         }
@@ -62,7 +62,7 @@ def of_drain(stored: Cluster) -> Outcome:
     course = Drain(stored)
     with listening() as lines:
         taken = course.to_rest()
-        return taken, {"events": _events(course.live.events), "log": lines()}
+        return taken, {"events": reported_events(course.live.events), "log": lines()}
 
 
 TOLD: Final[Mapping[str, Callable[[Cluster], Outcome]]] = MappingProxyType(
@@ -75,7 +75,7 @@ TOLD: Final[Mapping[str, Callable[[Cluster], Outcome]]] = MappingProxyType(
 """By the kind of clusters that a release has stored."""
 
 
-def _events(events: Mapping[str, Json]) -> Json:
+def reported_events(events: Mapping[str, Json]) -> Json:
     """Each reason with the type, and the kind of object that it is about."""
     return {one["reason"]: f"{one['type']}, {one['regarding']['kind']}" for one in events.values()}
 

@@ -1,0 +1,165 @@
+"""The moves, returns and holds that a release records in ``moves.json``, and how they continue.
+
+A release records no course for these clusters, because a later one may judge and stop a move differently.
+``test_moves.py`` asserts their outcomes instead.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final
+
+from hooks.rotation.model.holds import QueryResult
+from tests.compatibility.clusters import Cluster, Json, Objects
+from tests.compatibility.marks import SYNCED_POOL, left, note
+from tests.compatibility.rotations import QUIET, Continuation, prometheus_returns
+from tests.compatibility.safeguard_journeys import after
+from tests.compatibility.safeguards import Guarded, distinct_states
+from tests.compatibility.surface.telling import listening, reported_events
+from tests.support import move_journeys as move
+from tests.support import scene
+from tests.support.happenings import (
+    abort,
+    always,
+    announced,
+    delete_policy,
+    freeze,
+    on,
+)
+from tests.support.live import CLAIM, POD, POOL
+from tests.support.mishaps import Happening, Journey, Run
+from tests.support.move_surroundings import MoveSurroundings
+from tests.support.rollouts import SINGLE
+from tests.support.safety_journeys import failing
+from tests.support.stage import Stage
+from tests.support.surroundings import later
+from tests.support.workloads import app_of, is_ready, replica, with_replicas
+from tests.support.world import World
+
+FIRING: Final = QueryResult('ALERTS{severity="critical"}')
+UNREACHABLE: Final = QueryResult(error="the connection was refused")
+SCOUTS: Final = frozenset({"web", SINGLE})
+"""The workloads whose Pods move first in these journeys."""
+
+
+def move_of(objects: Objects) -> Json:
+    """Return the record of the move on the NodeClaim ``old``, which is empty if there is none."""
+    if "old" not in objects[CLAIM]:
+        return {}
+    record: Json = json.loads(note(objects[CLAIM]["old"], "move") or "{}")
+    return record
+
+
+def _idle() -> World:
+    world = scene.idle(strategy="MoveFirst", cooldownAfter="0s", safety=move.TIMES)
+    scene.drop(world.pods, "web-1")
+    pod = replica("web", "old")
+    pod["spec"]["terminationGracePeriodSeconds"] = 30
+    return with_replicas(world, pod)
+
+
+def _add_query(run: Run) -> None:
+    policy = run.cluster.policies["api"]
+    query = {"name": "incident", "query": FIRING.series}
+    policy["spec"]["safety"] = move.TIMES | {"holdWhile": [query]}
+    run.cluster.touch(policy)
+
+
+def _soaks(stage: Stage) -> bool:
+    return "recovered" in move_of(stage.objects)
+
+
+def _journey(name: str, begins: Callable[[], World], *happens: Happening) -> Journey:
+    return Journey(name, begins, happens, surroundings=MoveSurroundings)
+
+
+# A NodePool on hold never comes to rest.
+_END_OF_HOLD: Final = on(after("20:02:00"), delete_policy)
+_JOURNEYS: Final = (
+    _journey("move", move.two_workloads),
+    _journey("scout", move.new_image),
+    _journey("restart", move.new_image_and_graceful_drain),
+    _journey("rounds", move.two_rounds),
+    _journey("return", move.new_image, *move.SCOUT_FAILS),
+    _journey("partial return", move.two_workloads, *on(always, failing("web"))),
+    _journey("undone restart", move.new_image_and_graceful_drain, *move.RESTART_FAILS),
+    _journey(
+        "freeze",
+        move.new_image,
+        *on(always, failing("web")),
+        *on(move.scout_is_starting, freeze),
+        *on(announced("RotationPostponed"), failing()),
+    ),
+    _journey("abort", move.new_image, *on(move.scout_is_starting, abort)),
+    _journey("no permission", _idle, *on(always, move.may_evict(wanted=False))),
+    _journey("hold before a start", _idle, *on(always, _add_query), *_END_OF_HOLD),
+    _journey(
+        "hold in mid-move",
+        move.two_workloads,
+        *on(always, failing("web", "mail")),
+        *on(move.all_are_scheduled, _add_query, failing("web")),
+        *on(announced("OnHold"), failing()),
+        *_END_OF_HOLD,
+    ),
+    _journey("hold in a soak", move.new_image, *on(_soaks, _add_query), *_END_OF_HOLD),
+)
+_FAILED_QUERY: Final = _journey("failed query", _idle, *on(always, _add_query), *_END_OF_HOLD)
+
+
+def moves() -> dict[str, Cluster]:
+    """Return the clusters after each sync that takes a move, a return or a hold further."""
+    with prometheus_returns(FIRING):
+        found = distinct_states(_JOURNEYS, _progress)
+    with prometheus_returns(UNREACHABLE):
+        found |= distinct_states([_FAILED_QUERY], _progress)
+    # Several journeys begin with the same syncs.
+    titles: dict[Cluster, str] = {}
+    for title, cluster in found.items():
+        titles.setdefault(cluster, title)
+    return {title: cluster for cluster, title in titles.items()}
+
+
+def _progress(objects: Objects) -> Iterator[str]:
+    yield from left(objects)
+    yield from objects[POOL][SYNCED_POOL]["metadata"]["annotations"]
+    yield from move_of(objects)
+    for name, pod in objects[POD].items():
+        if app_of(pod):
+            yield f"{name} {pod['spec'].get('nodeName')} {is_ready(pod)}"
+
+
+class Moving(Continuation):
+    """A continuation in which controllers replace evicted Pods, and Prometheus returns ``result``.
+
+    The new Pods of the workloads in ``failing`` become Ready only on the old node.
+    """
+
+    turns = Guarded.turns | {"MoveReturned"}
+    surroundings = MoveSurroundings
+
+    def __init__(
+        self, stored: Cluster, result: QueryResult = QUIET, failing: frozenset[str] = frozenset()
+    ) -> None:
+        super().__init__(stored)
+        self.query_result = result
+        self.around.failing = failing
+
+    def run_for(self, minutes: int) -> None:
+        """Sync the NodePool as often as the hook asks for, until the time has passed."""
+        end = later(self.cluster.now, 60 * minutes)
+        while self.cluster.now < end:
+            self.turn()
+
+
+def reports(clusters: Iterable[Cluster]) -> Json:
+    """Return the Events and the log lines that the continuations of all clusters together emit."""
+    events: Json = {}
+    with listening() as lines:
+        for stored in clusters:
+            course = Moving(stored)
+            check = note(course.cluster.pool, "move-check")
+            course.cluster.may_evict = check in {None, "passed"}
+            course.run_for(minutes=1)
+            events |= reported_events(course.cluster.events)
+        return {"events": events, "log": lines()}
