@@ -25,8 +25,8 @@ from tests.scenarios.faults import PROBED_POD, set_image
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import SAFETY
 
-PREVIOUS_RELEASE: Final = "bb92bfcb"
-"""The commit of release 0.4.0."""
+PREVIOUS_RELEASE: Final = "b260db96"
+"""The commit of release 0.5.0."""
 
 
 @pytest.fixture(scope="session")
@@ -57,9 +57,10 @@ def test_rotations_continue_and_a_halt_stays(
         ]
         with stages[0].probing():
             halted, draining, surging = _halt(stages[0]), _drain(stages[1]), _surge(stages[2])
-            inventory = plane.api.get("NodeInventory", halted.pool)["metadata"]
-            assert any("noderotation.io/change-" in key for key in inventory["annotations"]), (
-                "the previous release, which annotates an inventory with its changes, has run so far"
+            # The archive has no bytecode, so only a server that imported its code can have written any.
+            assert installation.release is not None
+            assert (installation.release / "hooks/sync/__pycache__").is_dir(), (
+                "the previous release has run so far"
             )
             server.kill()
             assert [len(anchors(one.world.pool())) for one in (draining, surging)] == [1, 2]
