@@ -3,6 +3,9 @@
 Seconds depend on the machine, so each bound on time is a ratio. It compares a command with a reference
 workload that runs just before it, or with the same command on a smaller cluster. Each bound is about
 twice the highest median that was measured.
+
+Two clusters have far too short windows, so that ``suggest`` tries many stronger settings. Their benchmarks
+bound the number of simulations, and only print the time.
 """
 
 from __future__ import annotations
@@ -28,6 +31,20 @@ unit = 1 if sys.platform == "darwin" else 1024
 print(used.ru_utime + used.ru_stime, used.ru_maxrss * unit / 1e6, file=sys.stderr)
 """
 COMMAND = "from noderotation.commands.main import main; main()"
+COUNTING_COMMAND = f"""
+import atexit
+from forecast.model import simulation
+simulate = simulation.simulate
+count = 0
+def counted(*arguments, **options):
+    global count
+    count += 1
+    return simulate(*arguments, **options)
+simulation.simulate = counted
+atexit.register(lambda: print(count))
+{COMMAND}
+"""
+"""Runs the command, and prints the number of its simulations as the last line."""
 REFERENCE = """
 import copy
 objects = [{"name": f"node-{n}", "labels": {"zone": n % 3}, "pods": [n, n + 1]} for n in range(1000)]
@@ -35,6 +52,8 @@ for _ in range(150):
     sorted(copy.deepcopy(objects), key=lambda each: (each["labels"]["zone"], each["name"]))
 """
 """Work for the interpreter that uses no code of noderotation. Changing it changes every bound."""
+COMMON_FLAGS = ("--at", at("0s"), "--output", "json")
+SHORT_HOURS = "--days Tue,Sat --start 02:00 --end 02:30"
 
 
 class Usage(NamedTuple):
@@ -56,7 +75,7 @@ def usage_of(program: str, *arguments: str) -> Usage:
 def measured(command: str, file: Path, *flags: str) -> tuple[dict[str, float], dict[str, Any]]:
     """Run the reference and then a command. Return the command's figures and its JSON output."""
     reference = usage_of(REFERENCE)
-    used = usage_of(COMMAND, command, str(file), "--at", at("0s"), "--output", "json", *flags)
+    used = usage_of(COMMAND, command, str(file), *COMMON_FLAGS, *flags)
     figures = {
         "seconds": used.seconds,
         "megabytes": used.megabytes,
@@ -64,6 +83,17 @@ def measured(command: str, file: Path, *flags: str) -> tuple[dict[str, float], d
         "time / reference": used.seconds / reference.seconds,
     }
     return figures, json.loads(used.output)
+
+
+def simulations_of_suggest(folder: Path, objects: list[Object], *flags: str) -> int:
+    """Run ``suggest`` once, print its CPU time, and return the number of its simulations."""
+    file = folder / "dump.json"
+    file.write_text(dump(*objects))
+    used = usage_of(COUNTING_COMMAND, "suggest", str(file), *COMMON_FLAGS, *flags)
+    result, count = used.output.rsplit(maxsplit=1)
+    print(f"\n{count} simulations in {used.seconds:.3g} seconds")
+    assert json.loads(result)["policies"]
+    return int(count)
 
 
 def measured_plan(folder: Path, objects: list[Object], span: str) -> dict[str, float]:
@@ -128,9 +158,10 @@ def sharing_all_workloads(objects: list[Object]) -> list[Object]:
     return objects
 
 
-@pytest.mark.parametrize("shared", [False, True], ids=["separate pools", "linked pools"])
 @pytest.mark.parametrize(
-    "hours", ["", "--days Tue,Sat --start 02:00 --end 02:30"], ids=["default hours", "overloaded"]
+    ("hours", "shared"),
+    [("", False), ("", True), (SHORT_HOURS, False)],
+    ids=["separate pools", "linked pools", "separate pools with short hours"],
 )
 def test_suggest_for_150_nodes(tmp_path: Path, hours: str, *, shared: bool, brief: bool) -> None:
     if brief and (shared or not hours):
@@ -144,6 +175,13 @@ def test_suggest_for_150_nodes(tmp_path: Path, hours: str, *, shared: bool, brie
         return figures
 
     assert median_of_runs(measure)["time / reference"] < 10
+
+
+def test_suggest_for_overloaded_linked_pools(tmp_path: Path, *, brief: bool) -> None:
+    if brief:
+        pytest.skip("a brief run measures only one of the clusters")
+    objects = sharing_all_workloads(large_fleet())
+    assert 0 < simulations_of_suggest(tmp_path, objects, *SHORT_HOURS.split()) <= 20
 
 
 def multiplied(objects: list[Object], times: int, *, in_own_pools: bool) -> list[Object]:
@@ -167,15 +205,19 @@ def multiplied(objects: list[Object], times: int, *, in_own_pools: bool) -> list
     return result
 
 
-@pytest.mark.parametrize("in_own_pools", [True, False], ids=["more pools", "larger pools"])
-def test_suggest_for_ten_times_the_nodes(
-    tmp_path: Path, *, in_own_pools: bool, brief: bool
-) -> None:
+def test_suggest_for_overloaded_pools_of_ten_times_the_size(tmp_path: Path, *, brief: bool) -> None:
+    if brief:
+        pytest.skip("a brief run leaves out the largest input")
+    objects = multiplied(large_fleet(), 10, in_own_pools=False)
+    assert 0 < simulations_of_suggest(tmp_path, objects) <= 43
+
+
+def test_suggest_for_ten_times_the_pools(tmp_path: Path, *, brief: bool) -> None:
     if brief:
         pytest.skip("a brief run leaves out the largest input")
     small, large = tmp_path / "small.json", tmp_path / "large.json"
     small.write_text(dump(*large_fleet()))
-    large.write_text(dump(*multiplied(large_fleet(), 10, in_own_pools=in_own_pools)))
+    large.write_text(dump(*multiplied(large_fleet(), 10, in_own_pools=True)))
 
     def measure() -> dict[str, float]:
         few, _ = measured("suggest", small)
