@@ -28,7 +28,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .NOTPARALLEL:
 .PHONY: help demo test test-slow test-rest check fix coverage search soak e2e e2e-long e2e-oldest e2e-upgrade e2e-node rules bench web picture reasons schema lock clean
 
-EVERYDAY := cli demo test check fix test-slow e2e search twin clean
+EVERYDAY := cli demo test check fix test-slow e2e search twin verify clean
 TARGETS = grep -hE '^[a-z0-9-]+:.*\#\# ' Makefile | sed -E 's/^([a-z0-9-]+):.*\#\# /  \1\t/'
 help: ## show this list of targets
 	@echo 'Everyday targets:'
@@ -71,6 +71,21 @@ fix: $(VENV)/.pins ## apply automatic lint fixes and format the code
 
 e2e: $(VENV)/.wheel ## run the end-to-end tests on a real control plane (needs Go; the first run builds the control plane)
 	$(RUN) pytest tests/e2e $(ARGS)
+
+# The scenarios of each list run at the same time, so a list takes about as long as its slowest scenario.
+QUICK_SCENARIOS := due-before an-abort the-last-of-two-replicas-is-kept a-replica-leaves-before-its-primary \
+	a-bad-image-halts-the-pool lanes-outlive-their-server
+QUICK_DRAINS := a-night-without-the-registry a-rotation-with-the-webhook kubectl-drains-a-node
+.PHONY: e2e-quick verify
+e2e-quick: $(VENV)/.wheel ## run the end-to-end tests that CI runs: Surge, MoveFirst, a halt and the graceful drain
+	$(RUN) pytest tests/e2e/test_admission.py \
+		$(QUICK_DRAINS:%='tests/e2e/test_drain.py::TestAllAtOnce::test_beside_others[%]') \
+		tests/e2e/test_drain.py::test_the_rights_suffice \
+		$(QUICK_SCENARIOS:%='tests/e2e/test_scenarios.py::test_beside_others[%]') \
+		tests/e2e/test_scenarios.py::test_the_rights_suffice $(ARGS)
+
+verify: ## run the suites of CI, all end-to-end tests and the other slow suites (needs root; takes about 40 minutes)
+	.ci/verify
 
 e2e-long: $(VENV)/.wheel ## like `make e2e`, but repeat the tests more often and watch an idle NodePool for ten minutes
 	NODEROTATION_LONG=1 $(RUN) pytest tests/e2e $(ARGS)
