@@ -166,6 +166,7 @@ def _scale(store: ObjectStore, pods: Sequence[Obj]) -> int:
 
 
 def _workload(store: ObjectStore, namespace: str, reference: Obj) -> Obj | None:
+    """Return the controller whose replicas count for a Pod, as Kubernetes' ``finders`` do."""
     resource = _SCALABLE.get(reference["kind"])
     if resource is None:
         kind = f"{reference['apiVersion']}/{reference['kind']}"
@@ -174,7 +175,13 @@ def _workload(store: ObjectStore, namespace: str, reference: Obj) -> Obj | None:
     if found is None or uid_of(found) != reference["uid"]:
         return None
     above = controller_ref(found)
-    return found if above is None else _workload(store, namespace, above)
+    # Kubernetes follows only the step from a ReplicaSet to its Deployment, and never looks at an operator.
+    if resource != REPLICASETS or above is None:
+        return found
+    if above["kind"] != "Deployment":
+        return found
+    # Without its Deployment, a ReplicaSet is still found through its scale subresource.
+    return _workload(store, namespace, above) or found
 
 
 def _disrupted(budget: Obj, pods: Sequence[Obj], now: datetime) -> dict[str, str]:

@@ -4,10 +4,17 @@ from __future__ import annotations
 
 import pytest
 
+from simulator.cluster.apiclient import Resource
 from simulator.cluster.controllers.budgets import Budgets, covered
-from simulator.cluster.objects import Obj
-from simulator.cluster.store.kinds import PODDISRUPTIONBUDGETS, PODS
-from tests.simulator.cluster.controllers.worlds import World, at, counts, guarded
+from simulator.cluster.objects import Obj, name_of
+from simulator.cluster.store.kinds import (
+    DEPLOYMENTS,
+    PODDISRUPTIONBUDGETS,
+    PODS,
+    REPLICASETS,
+    STATEFULSETS,
+)
+from tests.simulator.cluster.controllers.worlds import World, at, counts, guarded, workload
 
 
 @pytest.mark.parametrize(
@@ -97,6 +104,35 @@ def test_pods_whose_workload_is_gone_can_not_be_counted() -> None:
         "SyncFailed",
         f'found no controllers for pod "{name}"',
     )
+
+
+@pytest.mark.parametrize(
+    ("owned", "api_version", "kind"),
+    [
+        pytest.param(DEPLOYMENTS, "example.com/v1", "Gateway", id="an operator's Deployment"),
+        pytest.param(STATEFULSETS, "example.com/v1", "Database", id="an operator's StatefulSet"),
+        pytest.param(REPLICASETS, "example.com/v1", "Rollout", id="an operator's ReplicaSet"),
+        pytest.param(REPLICASETS, "apps/v1", "Deployment", id="the Deployment is gone"),
+    ],
+)
+def test_a_workload_with_an_owner_counts_its_own_replicas(
+    owned: Resource, api_version: str, kind: str
+) -> None:
+    world = World()
+    world.node("n")
+    if owned == STATEFULSETS:
+        world.store.create(STATEFULSETS, workload("web", replicas=3, serviceName="web"))
+    else:
+        world.deployment(3)
+    world.run(60)
+    world.controllers = [Budgets(world.store, world.clock)]
+    (name,) = map(name_of, world.store.all(owned))
+    owner = {"apiVersion": api_version, "kind": kind, "name": "x", "uid": "u", "controller": True}
+    world.change(owned, name, lambda it: it["metadata"].update(ownerReferences=[owner]))
+    world.change(owned, name, lambda it: it["spec"].update(replicas=4))
+    world.budget("web", maxUnavailable=2)
+    world.settle()
+    assert counts(world) == (4, 3, 2, 1)
 
 
 def test_a_budget_without_a_selector_covers_nobody_and_an_empty_one_everybody() -> None:
