@@ -16,10 +16,14 @@ from __future__ import annotations
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.move_checks import move_is_permitted, node_may_be_tried_again
-from hooks.rotation.checks.pool_checks import not_halted, records_are_valid
+from hooks.rotation.checks.pool_checks import (
+    last_rotation_is_verified,
+    not_halted,
+    records_are_valid,
+)
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.start import pool_blocker
-from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
@@ -92,6 +96,9 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     # After a return, the response that ends the rotation may have been lost.
     if blocker is None and claim.state is None:
         blocker = node_may_be_tried_again(situation, claim)
+    # So may the response that ends a stopped move. The next attempt must wait for the moved Pods.
+    if blocker is None and claim.state is None and _verifies_own_attempt(situation.lane):
+        blocker = last_rotation_is_verified(situation)
     if blocker is not None:
         return blocker.reason
     if situation.lane.for_drift == claim.name and not is_due(
@@ -99,6 +106,15 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     ):
         return Reason.NO_LONGER_DUE
     return None
+
+
+def _verifies_own_attempt(lane: Lane) -> bool:
+    """Return whether the lane verifies the attempt that it still records as being in progress."""
+    if lane.moving is None or lane.verifying is None:
+        return False
+    return (
+        lane.verifying.claim == lane.moving.claim and lane.verifying.started == lane.moving.started
+    )
 
 
 def may_delete_without_successor(situation: PoolSituation, claim: Claim) -> bool:

@@ -1,7 +1,8 @@
 """The steps that end a move and keep the old node.
 
 As in a rollback, the end takes two syncs. The first withdraws the NodePool's decision to delete the old
-NodeClaim. Only once that is stored may the second delete an empty successor.
+NodeClaim, and begins the verification of the Pods that are still starting. Only once that is stored may the
+second delete an empty successor, and remove the move's record.
 """
 
 from __future__ import annotations
@@ -49,19 +50,30 @@ def stop_move(rotation: MovingRotation) -> Decision:
     reason, cause = rotation.ending or _ending_of(rotation)
     workloads = tuple(each.record for each in rotation.workloads) or rotation.move.workloads
     ended = replace(rotation.move, workloads=workloads, ended=reason.value, cause=cause, awaited="")
-    withdrawal = withdraw_move(rotation)
+    withdrawal = _withdraw(rotation, ended, reason)
     record = rotation.patch({names.MOVE: to_annotation(ended)})
     return replace(withdrawal, detail=reason.value, writes=(record, *withdrawal.writes))
 
 
 def withdraw_move(rotation: GovernedRotation) -> Decision:
     """Reopen the old node, and withdraw the decision to delete it."""
+    return _withdraw(rotation, rotation.claim.move, _ending_of(rotation).reason)
+
+
+def _withdraw(
+    rotation: GovernedRotation, move: MoveState | Malformed | None, reason: Reason
+) -> Decision:
+    annotations = clear_delete_decision(rotation.lane)
+    if _leaves_pods_to_verify(move, reason):
+        # Nothing sends these Pods back, so their failure must be noticed as after a drain. This response is
+        # repeated until it is stored. The next one is not, because its sync removes the move's record.
+        annotations |= begin_verification(rotation.lane, rotation.now)
     return Decision(
         Step.STOP_MOVE,
         Reason.WITHDRAWING,
         claim=rotation.claim.name,
         writes=_undo(rotation),
-        annotations=clear_delete_decision(rotation.lane),
+        annotations=annotations,
         resync_after=SHORT_RESYNC_DELAY,
     )
 
@@ -83,7 +95,7 @@ def end_move(rotation: GovernedRotation) -> Decision:
         ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup)
     annotations = dict(ending.annotations)
     if _leaves_pods_to_verify(claim.move, reason):
-        # Nothing sends these Pods back, so their failure must be noticed as after a drain.
+        # The verification has not begun yet if a user or an earlier release has removed the decision.
         annotations |= begin_verification(rotation.lane, rotation.now)
     writes = (*_undo(rotation), *ending.writes)
     return replace(ending, step=Step.END_MOVE, writes=writes, annotations=annotations)
