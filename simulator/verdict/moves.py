@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from simulator.verdict.budgets import is_sent_away
 from simulator.verdict.case import Case
 from simulator.verdict.history import Moment, Object
+from simulator.verdict.policies import specs_over
 from simulator.verdict.queries import (
     CLOSED,
     DO_NOT_DISRUPT,
@@ -94,24 +95,47 @@ def replaced_before_the_delete(case: Case) -> list[str]:
 
 
 def kept_after_a_return(case: Case) -> list[str]:
-    """Check that a move that has gone back leaves its old node open for Pods, and safe from consolidation."""
+    """Check that a move that has gone back leaves its old node open for Pods, and safe from consolidation.
+
+    A user who changes the strategy during the return gives up the old node's protection.
+    """
     found: list[str] = []
     returned: set[int] = set()
+    given_up: set[int] = set()
     for moment, move, _ in _during_moves(case):
         claim = moment.world["NodeClaim"].get(("", move.claim))
-        if "returned" in record_in(annotation(claim, MOVE)):
+        if is_going_back(claim):
             returned.add(move.anchored.revision)
         if move.anchored.revision not in returned:
             continue
+        if _has_another_strategy(moment.world, case.pool):
+            given_up.add(move.anchored.revision)
+        is_given_up = move.anchored.revision in given_up
         node = moment.world["Node"].get(("", move.node))
         if moment.change is move.deleted and begins_our_drain(case, moment):
-            found.append(f"{move.claim} was deleted although its move had gone back")
+            # If the response that ends the rotation is lost, the next attempt belongs to the same rotation.
+            if is_going_back(claim) or not is_given_up:
+                found.append(f"{move.claim} was deleted although its move had gone back")
         elif moment.change is move.cleared and node is not None:
-            if annotation(node, DO_NOT_DISRUPT) != "true":
+            if annotation(node, DO_NOT_DISRUPT) != "true" and not is_given_up:
                 found.append(f"Node {move.node} had no do-not-disrupt after the return")
-            if label(node, CLOSED):
+            if _is_closed_for_itself(node, move.claim):
                 found.append(f"Node {move.node} was still closed after the return")
     return found
+
+
+def _is_closed_for_itself(node: Object, claim: str) -> bool:
+    """Return whether the Node is closed, and not for the return of another node's Pods."""
+    return bool(label(node, CLOSED)) and annotation(node, f"{CLOSED}-for") in {None, claim}
+
+
+def _has_another_strategy(world: World, pool: str) -> bool:
+    return any(spec.get("strategy") != "MoveFirst" for spec in specs_over(world, pool))
+
+
+def is_going_back(claim: Object | None) -> bool:
+    """Return whether the NodeClaim's move has begun to go back."""
+    return "returned" in record_in(annotation(claim, MOVE))
 
 
 def _during_moves(case: Case) -> Iterator[tuple[Moment, Rotation, Counter[Workload]]]:

@@ -8,6 +8,8 @@ from functools import partial
 import pytest
 
 from simulator.verdict.checks import ALWAYS, complaints, judge
+from simulator.verdict.moves import kept_after_a_return
+from simulator.verdict.queries import CLOSED, POOL_LABEL
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step, condition, history_of
 
@@ -62,11 +64,23 @@ def ended(history: HistoryBuilder) -> None:
     history.annotate("NodeClaim", "old", state=None, move=None, started_at=None)
 
 
+def with_strategy(strategy: str, history: HistoryBuilder) -> None:
+    window = {"timezone": "UTC", "days": ["Sat"], "start": "00:00", "end": "04:00"}
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": [window], "strategy": strategy}
+    history.put("RotationPolicy", "weekend", spec=spec)
+
+
+def closed_for(claim: str | None, history: HistoryBuilder) -> None:
+    history.put("Node", "old", metadata={"labels": {CLOSED: "true", POOL_LABEL: POOL}})
+    history.annotate("Node", "old", closed_for=claim, do_not_disrupt="true")
+
+
 FIRST_OUT, SECOND_OUT = partial(evicted, "db-0"), partial(evicted, "db-1")
 FIRST_IN, SECOND_IN = partial(pod, "db-0", "new"), partial(pod, "db-1", "new")
 FIRST_BACK = partial(pod, "db-0", "old")
 SURGE = (
     histories.beginning,
+    partial(with_strategy, "MoveFirst"),
     pair,
     histories.anchored,
     histories.cordoned,
@@ -88,6 +102,26 @@ def test_a_good_move_passes() -> None:
 def test_a_good_return_passes() -> None:
     changes = history_of(*BEGIN, FIRST_OUT, returned, reopened, FIRST_BACK, *END)
     assert complaints(changes, POOL, ALWAYS) == []
+
+
+@pytest.mark.parametrize(
+    ("steps", "complaints_wanted"),
+    [
+        ((partial(with_strategy, "Surge"), unprotected, *END), 0),
+        ((partial(with_strategy, "MoveFirst"), unprotected, *END), 1),
+        ((partial(with_strategy, "Surge"), ended, *DELETE), 0),
+        ((partial(with_strategy, "Surge"), *DELETE), 1),
+        ((partial(with_strategy, "MoveFirst"), ended, *DELETE), 1),
+        ((partial(closed_for, "another"), *END), 0),
+        ((partial(closed_for, "old"), *END), 1),
+        ((partial(closed_for, None), *END), 1),
+    ],
+)
+def test_only_a_new_strategy_or_another_move_may_change_a_kept_node(
+    steps: tuple[Step, ...], complaints_wanted: int
+) -> None:
+    changes = history_of(*BEGIN, returned, reopened, *steps)
+    assert len(complaints(changes, POOL, (kept_after_a_return,))) == complaints_wanted
 
 
 @pytest.mark.parametrize(
