@@ -1,6 +1,6 @@
 """After a storm of faults, the records must match an independent observer, apart from declared gaps.
 
-``NODEROTATION_HISTORY_SEEDS=1-100`` selects other storms.
+``NODEROTATION_HISTORY_SEEDS=1-100`` selects other storms. Odd seeds have the MoveFirst strategy.
 """
 
 from __future__ import annotations
@@ -20,12 +20,13 @@ from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import policy
 from tests.soak.lanes import operators
+from tests.soak.lanes.move_deeds import NODE_FAULTS
 from tests.soak.lanes.operators import Operators
-from tests.soak.lanes.storm import Storm
+from tests.soak.lanes.storm import MoveStorm, Storm, moves_first
 from tests.support.sizes import sized
 
 FIRST, _, LAST = os.environ.get("NODEROTATION_HISTORY_SEEDS", "").partition("-")
-USUAL_SEEDS = sized((1, 102), soak=(1, 102, 104, 116, 122))
+USUAL_SEEDS = sized((1, 102), soak=(1, 3, 5, 7, 102, 104, 116, 122))
 """In storm 102, a node ends unseen while the observed periods have no hole. In the later ones, only
 Karpenter's Event shows that a node was consolidated."""
 SEEDS = range(int(FIRST), int(LAST or FIRST) + 1) if FIRST else USUAL_SEEDS
@@ -98,7 +99,11 @@ def test_the_records_match_the_observer(
     with HistoryStage("storm", seed) as stage:
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
         add_brief_pool(stage)
-        storm = Storm(stage, lot, DEEDS)
+        storm: Storm
+        if moves_first(seed):
+            storm = MoveStorm(stage, lot, (*DEEDS, *NODE_FAULTS))
+        else:
+            storm = Storm(stage, lot, DEEDS)
         stage.pause(5)
         stage.chance = lot.choice((0, 0.01, 0.03))
         storm.rage(20)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from random import Random
+from threading import current_thread
 
 from pydantic_core import from_json, to_json
 from typing_extensions import override
@@ -40,11 +41,25 @@ def _without_the_gone(reply: Reply, request: Object) -> Reply:
     return replace(reply, body=to_json(answer | {"attachments": kept}))
 
 
+def _is_eviction(request: transport.Request) -> bool:
+    return request.url.endswith("/eviction")
+
+
+def _is_guarded(request: transport.Request) -> bool:
+    return request.method == "DELETE" or _is_eviction(request)
+
+
+def _is_taint(request: transport.Request) -> bool:
+    if request.method != "PATCH" or "dryRun" in request.url:
+        return False
+    return b"taints" in (request.payload or b"")
+
+
 class FaultyStage(DirectStage):
     """Each fault hits ``chance`` of the calls; ``meddle`` may be called right before a patch.
 
-    No user acts between a guard's last read and its delete, because a delete can have no precondition on
-    another object. ``test_late_changes.py`` tests what follows from such a change.
+    No user acts between a guard's last read and its delete or eviction, because neither can have a
+    precondition on another object. ``test_late_changes.py`` tests what follows from such a change.
     """
 
     def __init__(self, name: str, seed: int) -> None:
@@ -55,8 +70,11 @@ class FaultyStage(DirectStage):
         self._lot = Random(f"{seed} faults")
         self._last: dict[str, tuple[datetime, Object]] = {}
         self._late: list[Callable[[], object]] = []
-        self._overtaken: list[str] = []
-        """The methods of the calls that are on their way while the other replica syncs."""
+        self.evictions: set[int] = set()
+        """The revisions that were written while the API server handled a hook server's eviction."""
+        self._thread = current_thread()
+        self._overtaken: list[transport.Request] = []
+        """The calls that are on their way while the other replica syncs."""
 
     def _befalls(self, fault: str, weight: float = 1) -> bool:
         drawn = self._lot.random() < self.chance * weight
@@ -108,21 +126,43 @@ class FaultyStage(DirectStage):
 
     @override
     def call_api(self, request: transport.Request) -> transport.Response:
+        # Only the graceful drain's webhook calls from another thread. It is a server of its own.
+        if current_thread() is not self._thread:
+            return super().call_api(request)
+        if _is_eviction(request):
+            return self._call_with_more_faults("eviction", request)
+        if _is_taint(request):
+            return self._call_with_more_faults("taint", request)
+        return self._call_with_faults(request)
+
+    def _call_with_more_faults(self, what: str, request: transport.Request) -> transport.Response:
+        """Add faults to a kind of call that is too rare for the usual ones."""
+        if self._befalls(f"{what} lost", 2):
+            raise Unavailable("connection refused")
+        answer = self._call_with_faults(request)
+        if self._befalls(f"{what}'s answer lost", 2):
+            raise Unavailable("no answer in time")
+        return answer
+
+    def _call_with_faults(self, request: transport.Request) -> transport.Response:
         if self._befalls("call lost", 0.1):
             raise Unavailable("connection refused")
         if request.method == "GET":
             return super().call_api(request)
         is_drawn = request.method == "PATCH" and self._befalls("operator in between", 2)
-        if is_drawn and "DELETE" not in self._overtaken:
+        if is_drawn and not any(map(_is_guarded, self._overtaken)):
             self.meddle()
         if self._late and self._befalls("late call of the other replica", 2):
-            self._overtaken.append(request.method)
+            self._overtaken.append(request)
             self._late.pop()()
             self._overtaken.pop()
         *_, plural, name = request.url.split("/")
         if plural in KINDS and self._befalls("conflict"):
             self._touch(KINDS[plural], name)
+        before = self.cluster.store.revision
         answer = super().call_api(request)
+        if _is_eviction(request):
+            self.evictions.update(range(before + 1, self.cluster.store.revision + 1))
         if self._befalls("server killed", 0.5):
             raise _Killed
         if self._befalls("API server's answer lost"):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from typing_extensions import override
@@ -12,12 +12,32 @@ from simulator.verdict.budgets import budgets_kept
 from simulator.verdict.case import Case
 from simulator.verdict.checks import violations
 from simulator.verdict.convergence import comes_to_rest
-from simulator.verdict.history import Change, Moment
+from simulator.verdict.history import Change, Moment, Object, replay
 from simulator.verdict.lifecycle import nothing_left, one_at_a_time, successor_first
+from simulator.verdict.moves import (
+    is_going_back,
+    kept_after_a_return,
+    moved_with_care,
+    replaced_before_the_delete,
+    successor_before_the_move,
+)
 from simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from simulator.verdict.order import cooldown_kept
 from simulator.verdict.policies import specs_over
-from simulator.verdict.queries import STATE, annotation, candidates, host_of, node_of
+from simulator.verdict.queries import (
+    POOL_LABEL,
+    STATE,
+    World,
+    anchors,
+    annotation,
+    candidates,
+    host_of,
+    is_leaving,
+    is_ready,
+    label,
+    lane_key,
+    node_of,
+)
 from simulator.verdict.windows import inside_the_windows
 from simulator.verdict.workloads import one_rotation_per_workload, replacement_first, workloads_on
 from tests.soak.lanes.operators import Operators
@@ -78,6 +98,46 @@ def only_spare_nodes_are_reaped(case: Case) -> list[str]:
     return found
 
 
+def evictions_are_allowed(changes: Sequence[Change], evictions: Collection[int]) -> list[str]:
+    """Check that noderotation evicts only the Pods of a move that no user has stopped, or failed Pods.
+
+    ``evictions`` has the revisions of noderotation's evictions, because a history shows no authors.
+    """
+    found = []
+    for moment in replay(changes):
+        change = moment.change
+        if change.kind != "Pod" or change.revision not in evictions or moment.before is None:
+            continue
+        if is_leaving(moment.before) or not is_leaving(change.object):
+            continue
+        if why := _why_not_evictable(moment.world, moment.before):
+            found.append(f"evictions_are_allowed: {change.name} was evicted although {why}")
+    return found
+
+
+def _why_not_evictable(world: World, pod: Object) -> str:
+    moving = [one for one in world["NodeClaim"].values() if annotation(one, STATE) == "moving"]
+    if not is_ready(pod) and any(map(is_going_back, moving)):
+        return ""
+    claim = next((one for one in moving if node_of(one) == pod["spec"].get("nodeName")), None)
+    if claim is None:
+        return "its node was not being moved"
+    if is_going_back(claim):
+        return "the move had gone back"
+    name = claim["metadata"]["name"]
+    pool = world["NodePool"].get(("", label(claim, POOL_LABEL) or ""))
+    lanes = {anchor: lane for lane, anchor in anchors(pool).items()}
+    if name not in lanes:
+        return "the NodePool recorded no rotation of its node"
+    if annotation(pool, names.FREEZE):
+        return "the NodePool was frozen"
+    return (
+        "the rotation was aborted"
+        if annotation(pool, lane_key(lanes[name], names.ABORT)) == name
+        else ""
+    )
+
+
 INVARIANTS = (
     successor_first,
     replacement_first,
@@ -91,6 +151,10 @@ INVARIANTS = (
     operators_marks_kept,
     comes_to_rest,
     nothing_left,
+    successor_before_the_move,
+    moved_with_care,
+    replaced_before_the_delete,
+    kept_after_a_return,
 )
 _BESIDE = "are being deleted at once"
 """Nodes that are reaped or deleted by hand leave beside the candidates."""

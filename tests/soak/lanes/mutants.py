@@ -1,4 +1,4 @@
-"""Ten rules of ``docs/parallel-and-recreate.md`` and ``docs/concepts.md``, and the software without them."""
+"""Rules of parallel rotations and of moves, and the software without them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,25 @@ def _without(promise: str, found_by: str, module: str, old: str, new: str = "") 
     return Mutant(promise, found_by, (Substitution(f"hooks/{module}.py", old, new),))
 
 
+BROKEN_MOVES = (
+    _without(
+        "a move keeps its pace",
+        "moved_with_care",
+        "rotation/move/pace",
+        "allowed - sum(each.outstanding for each in members)",
+        "allowed",
+    ),
+    _without(
+        "a freeze is read again before each eviction",
+        "evictions_are_allowed",
+        "rotation/move/guard",
+        "pool.pause_reason(write.now)",
+        "None",
+    ),
+)
+"""The mutants that only a storm with the MoveFirst strategy can find."""
 BROKEN_PROMISES = (
+    *BROKEN_MOVES,
     _without(
         "never two nodes with Pods of one controller",
         "one_rotation_per_workload",

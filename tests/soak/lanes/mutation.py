@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.soak.lanes.mutants import BROKEN_PROMISES
+from tests.soak.lanes.mutants import BROKEN_MOVES, BROKEN_PROMISES
 from tests.support.mutants import Mutant, mutate
 
 CHECKOUT = Path(__file__).parents[3]
@@ -19,8 +19,10 @@ CHECKOUT = Path(__file__).parents[3]
 @pytest.mark.parametrize("mutant", BROKEN_PROMISES, ids=lambda one: one.name.replace(" ", "-"))
 def test_a_storm_finds_it(mutant: Mutant, tmp_path: Path) -> None:
     path = os.pathsep.join(map(str, (mutate(mutant, tmp_path), CHECKOUT)))
+    storms = "--move-first" if mutant in BROKEN_MOVES else "--no-move-first"
+    options = [storms, "--rotations=2000", "--until", mutant.found_by]
     ran = subprocess.run(
-        [sys.executable, "-Pm", "tests.soak.lanes", "--rotations=2000", "--until", mutant.found_by],
+        [sys.executable, "-Pm", "tests.soak.lanes", *options],
         env=os.environ | {"PYTHONPATH": path},
         capture_output=True,
         text=True,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from random import Random
 from typing import TypeAlias
 
@@ -28,6 +29,8 @@ class Operators:
     deeds: Sequence[Deed]
     marks: list[OperatorMark] = field(default_factory=list)
     deleted: set[str] = field(default_factory=set)
+    repaired_at: datetime | None = None
+    """When the latest fault of new Nodes ends."""
     _lasting: dict[Deed, Iterator[None]] = field(default_factory=dict)
 
     def act(self, but: Sequence[Deed] = ()) -> None:
@@ -42,9 +45,19 @@ class Operators:
         for deed in [one for one in self._lasting if self.lot.random() < chance]:
             next(self._lasting.pop(deed), None)
 
+    def is_repaired(self) -> bool:
+        """Return whether Pods can start on all Nodes."""
+        return self.repaired_at is None or self.repaired_at < self.drivers[0].stage.now()
+
     def one_of(self, things: Sequence[Object]) -> list[str]:
         """The name of one, if there is any."""
         return self.lot.sample(sorted(map(name_of, things)), min(1, len(things)))
+
+
+def publish_an_image(driver: RotationDriver) -> None:
+    """Change the NodePool's template, so that its nodes drift."""
+    image = {"metadata": {"annotations": {"example.com/image": stamp(driver.stage.now())}}}
+    driver.stage.api.patch("NodePool", driver.pool, {"spec": {"template": image}})
 
 
 def freeze(_: Operators, driver: RotationDriver) -> Iterator[None]:

@@ -4,22 +4,53 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import ExitStack
 from random import Random
+
+from typing_extensions import override
 
 from hooks import names
 from simulator.cluster.objects import name_of
-from simulator.verdict.queries import POOL_LABEL, STATE, annotation, is_ready
+from simulator.verdict.queries import (
+    MOVE,
+    POOL_LABEL,
+    STATE,
+    anchors,
+    annotation,
+    is_ready,
+    lane_key,
+    record_in,
+)
 from tests.scenarios.apps import Apps, budget_over
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
-from tests.scenarios.policies import policy, stamp
+from tests.scenarios.policies import SAFETY, policy
 from tests.scenarios.stage import Object, Stage
 from tests.scenarios.wishes import on_any_of, rule
 from tests.soak.lanes.faults import FaultyStage
-from tests.soak.lanes.invariants import breaches
-from tests.soak.lanes.operators import DEEDS, OF_THE_POLICY, Deed, Operators
+from tests.soak.lanes.invariants import breaches, evictions_are_allowed
+from tests.soak.lanes.move_deeds import (
+    NODE_FAULTS,
+    change_the_strategy,
+    resume,
+    skip_to_the_next_window,
+)
+from tests.soak.lanes.operators import (
+    DEEDS,
+    OF_THE_POLICY,
+    Deed,
+    Operators,
+    abort,
+    delete_a_node,
+    delete_the_placeholders,
+    freeze,
+    publish_an_image,
+)
+from tests.support.graceful_drain import install_graceful_drain
 
 SURGE = {"readyTimeout": "60s", "retryBackoff": "10s", "failurePause": "5s"}
+MOVED = "rotations with MoveFirst"
+WENT_BACK = "moves that went back"
 
 
 class Storm:
@@ -38,10 +69,14 @@ class Storm:
                 "cooldownAfter": lot.choice(("0s", "0s", "15s")),
                 "cordon": lot.choice(("AtOnce", "AtOnce", "WhenReady")),
             }
-            strategy = "Recreate" if lot.random() < 0.15 else "Surge"
-            stage.api.apply_objects(
-                policy(pool, surge=surge, strategy=strategy, rotateDrifted=True)
-            )
+            spec = self._draw_strategy()
+            stage.api.apply_objects(policy(pool, surge=surge, rotateDrifted=True, **spec))
+
+    def _draw_strategy(self) -> Object:
+        return {"strategy": "Recreate" if self._lot.random() < 0.15 else "Surge"}
+
+    def _draw_small_apps(self, _pools: list[str]) -> list[Object]:
+        return []
 
     def _build(self, pools: list[str]) -> None:
         lot, api = self._lot, self._stage.api
@@ -59,23 +94,32 @@ class Storm:
         for pool in pools:
             limits = lot.choice(({}, {}, {"cpu": str(4 * (sum(sizes) + 2))}))
             api.apply_objects(node_class(pool), node_pool(pool, Shape(limits=limits)))
+        apps += self._draw_small_apps(pools)
         api.apply_objects(*apps)
+        pods = sum(app["spec"]["replicas"] for app in apps)
         ours = f"app,pool in ({','.join(pools)})"
         self._stage.wait_until(
             "all Pods are Ready",
-            lambda: sum(map(is_ready, api.find("Pod", labelSelector=ours))) == sum(sizes),
+            lambda: sum(map(is_ready, api.find("Pod", labelSelector=ours))) == pods,
         )
 
     def rage(self, turns: int) -> None:
         """In each turn an operator may act, and a pool that is renewed becomes due again."""
         for _ in range(turns):
-            self._stage.pause(self._lot.randint(1, 10))
-            self.operators.undo(0.3)
-            if self._lot.random() < 0.4:
-                self.operators.act()
-            for driver in filter(self._is_renewed, self._drivers):
-                self._make_due(driver)
+            self._take_turn()
         self.operators.undo(1)
+
+    def _take_turn(self) -> None:
+        self._stage.pause(self._lot.randint(1, 10))
+        self.operators.undo(0.3)
+        if self._lot.random() < 0.4:
+            self.operators.act()
+        for driver in filter(self._is_renewed, self._drivers):
+            self._make_due(driver)
+
+    def meddle(self) -> None:
+        """Let a user act in the middle of a sync."""
+        self.operators.act(but=OF_THE_POLICY)
 
     def _make_due(self, driver: RotationDriver) -> None:
         self._due[driver.pool] = set(driver.world.claims())
@@ -83,8 +127,7 @@ class Storm:
         if self._lot.random() < 0.7:
             driver.ask()
         else:
-            image = {"metadata": {"annotations": {"example.com/image": stamp(self._stage.now())}}}
-            self._stage.api.patch("NodePool", driver.pool, {"spec": {"template": image}})
+            publish_an_image(driver)
 
     def _is_renewed(self, driver: RotationDriver) -> bool:
         return not self._due[driver.pool] & set(driver.world.claims())
@@ -97,6 +140,7 @@ class Storm:
             # Nothing consolidates here, so what rollouts have brought may fill the limits.
             self._stage.api.patch("NodePool", driver.pool, {"spec": {"limits": None}})
         try:
+            self._repair()
             self._stage.wait_until("all is renewed and at rest", self._is_over, 900)
         except TimeoutError as error:
             broken.append(str(error))
@@ -104,6 +148,9 @@ class Storm:
             driver.stage.catch_up(driver.pool)
             broken += breaches(self._stage.changes, driver.pool, self.operators)
         return broken
+
+    def _repair(self) -> None:
+        """Do what an administrator must do after the storm."""
 
     def _is_over(self) -> bool:
         return all(
@@ -126,15 +173,126 @@ class Storm:
         )
 
 
+class MoveStorm(Storm):
+    """A storm with the MoveFirst strategy, in which several workloads share a node."""
+
+    @override
+    def _draw_strategy(self) -> Object:
+        # A move must be able to go back within a storm, which lasts three minutes.
+        timers = {
+            "recoveryTimeout": self._lot.choice(("8s", "15s")),
+            "canarySoak": self._lot.choice(("0s", "0s", "5s")),
+        }
+        return {"strategy": "MoveFirst", "safety": SAFETY | timers}
+
+    @override
+    def _draw_small_apps(self, pools: list[str]) -> list[Object]:
+        lot = self._lot
+        app = lodgers(lot.choice(pools), "small", "50m", lot.choice((1, 1, 2, 3, 8)))
+        if lot.random() < 0.4:
+            app["kind"] = "StatefulSet"
+            app["spec"] |= {"serviceName": name_of(app), "podManagementPolicy": "Parallel"}
+        return [app]
+
+    @override
+    def _take_turn(self) -> None:
+        super()._take_turn()
+        if self._lot.random() < 0.3:
+            self._end_the_waits()
+
+    @override
+    def meddle(self) -> None:
+        withheld: tuple[Deed, ...] = (*OF_THE_POLICY, change_the_strategy)
+        # Like a delete, the patch that begins a move can have no precondition on the successor.
+        # ``test_late_changes.py`` tests what follows if the successor changes after the guard's last read.
+        if any(map(self._is_about_to_move, self._drivers)):
+            withheld += (delete_the_placeholders, delete_a_node)
+        self.operators.act(but=withheld)
+
+    def _is_about_to_move(self, driver: RotationDriver) -> bool:
+        pool = driver.world.pool()
+        for lane, name in anchors(pool).items():
+            state = annotation(self._stage.api.find_one("NodeClaim", name), STATE)
+            if state == "pending" and annotation(pool, lane_key(lane, names.MOVES_FIRST)):
+                return True
+        return False
+
+    def _end_the_waits(self) -> None:
+        for driver in self._drivers:
+            resume(driver)
+            skip_to_the_next_window(driver)
+
+    @override
+    def _repair(self) -> None:
+        """Resume each NodePool only once, so that a return or a halt without a cause fails the storm."""
+        self._stage.wait_until("the Nodes are repaired", self.operators.is_repaired)
+        for driver in self._drivers:
+            driver.amend(safety={"recoveryTimeout": None})
+        # A move keeps the time limits with which it began.
+        hurried = self._moves()
+        self._stage.wait_until(
+            "the storm's moves are over", lambda: not hurried & self._moves(), 900
+        )
+        self._end_the_waits()
+
+    def _moves(self) -> set[tuple[str, str]]:
+        """Return the NodeClaim and the start time of each move in progress."""
+        return {
+            (name_of(claim), record_in(annotation(claim, MOVE))["started"])
+            for claim in self._stage.api.find("NodeClaim")
+            if annotation(claim, STATE) == "moving"
+        }
+
+    @override
+    def counted(self) -> Counter[str]:
+        """Also count the rotations that moved their Pods first, and the moves that ended otherwise."""
+        counted = super().counted()
+        for driver in self._drivers:
+            for one in driver.rotations():
+                if one.moved and one.gone and one.claim not in self.operators.deleted:
+                    counted[MOVED] += 1
+        last: dict[tuple[str, str], Object] = {}
+        for change in self._stage.changes:
+            if record := record_in(annotation(change.object, MOVE)):
+                last[change.name, record["started"]] = record
+        for record in last.values():
+            if "returned" in record:
+                counted[WENT_BACK] += 1
+            elif record.get("ended"):
+                counted[f"moves stopped as {record['ended']}"] += 1
+        return counted
+
+
+def moves_first(seed: int) -> bool:
+    """Return whether the storm with this seed has the MoveFirst strategy."""
+    return seed % 2 == 1
+
+
+def _draw_move_deeds(lot: Random) -> list[Deed]:
+    deeds = lot.sample(DEEDS, lot.randint(2, 5))
+    deeds.append(lot.choice((freeze, abort, change_the_strategy)))
+    if lot.random() < 0.6:
+        deeds.append(lot.choice(NODE_FAULTS))
+    return deeds
+
+
 def weather(seed: int) -> tuple[list[str], Counter[str]]:
     """Play one seed on the embedded cluster: what was broken, and how often what happened."""
     lot = Random(seed)
-    with FaultyStage("storm", seed) as stage:
+    with FaultyStage("storm", seed) as stage, ExitStack() as servers:
         # The policy's status decides nothing, and would cost as many calls again.
         stage.api.delete("CompositeController", names.COMPOSITE_CONTROLLER)
-        storm = Storm(stage, lot, lot.sample(DEEDS, lot.randint(2, 6)))
+        storm: Storm
+        if moves_first(seed):
+            if lot.random() < 0.3:
+                servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)
+            storm = MoveStorm(stage, lot, _draw_move_deeds(lot))
+        else:
+            storm = Storm(stage, lot, lot.sample(DEEDS, lot.randint(2, 6)))
         stage.chance = lot.choice((0.01, 0.03, 0.06))
-        stage.meddle = lambda: storm.operators.act(but=OF_THE_POLICY)
+        stage.meddle = storm.meddle
         storm.rage(30)
         stage.chance = 0
-        return storm.end(), storm.counted() + stage.faults
+        broken = storm.end()
+        broken += evictions_are_allowed(stage.changes, stage.evictions)
+        return broken, storm.counted() + stage.faults

@@ -14,9 +14,10 @@ from simulator.verdict.budgets import budgets_kept
 from simulator.verdict.case import Case
 from simulator.verdict.checks import violations
 from simulator.verdict.lifecycle import nothing_left
-from simulator.verdict.queries import is_ready
+from simulator.verdict.queries import has_condition, is_ready
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.manifests import Shape
+from tests.scenarios.usable import is_work
 from tests.soak.lanes.direct import DirectStage
 
 
@@ -30,6 +31,20 @@ class LateChange(DirectStage):
     def call_api(self, request: transport.Request) -> transport.Response:
         if request.method == "DELETE" and not self.has_changed:
             assert "/nodeclaims/" in request.url
+            self.change()
+            self.has_changed = True
+        return super().call_api(request)
+
+
+class LateChangeOfAMove(DirectStage):
+    """Calls ``change`` while the patch that begins the first move is on its way."""
+
+    change: Callable[[], object]
+    has_changed = False
+
+    @override
+    def call_api(self, request: transport.Request) -> transport.Response:
+        if b'"moving"' in (request.payload or b"") and not self.has_changed:
             self.change()
             self.has_changed = True
         return super().call_api(request)
@@ -65,5 +80,32 @@ def test_the_pods_move_and_nothing_is_left(
     assert stage.has_changed
     assert len(seen - {claim, other}) == new_nodes
     assert other in driver.world.claims()
+    assert [is_ready(pod) for pod in driver.world.pods()] == [True, True]
+    assert not violations(Case(driver.changes, driver.pool), (budgets_kept, nothing_left))
+
+
+@pytest.mark.parametrize(
+    ("change", "attempts"), [(delete_the_placeholder, 1), (delete_the_successor, 2)]
+)
+def test_a_move_evicts_only_while_it_has_a_successor(
+    change: Callable[[RotationDriver, str], None], attempts: int
+) -> None:
+    with LateChangeOfAMove("late") as stage:
+        driver = begin(stage, Shape(stateful=0, stateless=2))
+        claim, _ = driver.originals
+        stage.change = partial(change, driver, claim)
+        driver.govern({"retryBackoff": "10s"}, strategy="MoveFirst")
+        driver.ask_for(claim)
+        driver.finish([claim])
+    last_move = driver.rotations()[-1].moved
+    evictions = [
+        each
+        for each in driver.changes
+        if has_condition(each.object, "DisruptionTarget") and is_work(each.object)
+    ]
+    assert stage.has_changed
+    assert driver.states(claim).count("moving") == attempts
+    assert last_move is not None
+    assert evictions[0].revision > last_move.revision
     assert [is_ready(pod) for pod in driver.world.pods()] == [True, True]
     assert not violations(Case(driver.changes, driver.pool), (budgets_kept, nothing_left))

@@ -1,12 +1,20 @@
-"""One storm of the many that ``make soak`` plays."""
+"""Two storms of the many that ``make soak`` plays."""
 
 from __future__ import annotations
 
-from tests.soak.lanes.storm import weather
+from tests.soak.lanes.storm import MOVED, WENT_BACK, weather
 
 
 def test_no_invariant_breaks() -> None:
-    broken, counted = weather(1)
+    broken, counted = weather(2)
     assert broken == []
     assert counted["rotations"] >= 5
     assert counted["stale cache"] > 0
+
+
+def test_no_invariant_breaks_while_moves_stop_and_go_back() -> None:
+    broken, counted = weather(39)
+    assert broken == []
+    assert counted[MOVED] >= 5
+    assert counted[WENT_BACK] > 0
+    assert counted["moves stopped as Frozen"] > 0
