@@ -41,6 +41,11 @@ class Fleet:
     waves: tuple[list[Object], ...]
 
 
+def strategy_of(seed: int) -> str:
+    """Return the strategy of the fleet with this seed."""
+    return "MoveFirst" if seed % 2 == 1 else "Surge"
+
+
 def draw_fleet(lot: Random) -> Fleet:
     """Draw one. Each pool allows all that a Pod may wish for."""
     types = [_type(lot, family, int(cpu)) for family in FAMILIES for cpu in OFFERED[CPU]]

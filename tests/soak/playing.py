@@ -19,8 +19,8 @@ from tests.scenarios.policies import policy
 from tests.scenarios.reports import about
 from tests.scenarios.stage import Object
 from tests.scenarios.wishes import CAPACITY, FAMILY, ZONE
-from tests.soak.fleet import NAME, Fleet, draw_fleet
-from tests.soak.troubles import TROUBLES, Trouble
+from tests.soak.fleet import NAME, Fleet, draw_fleet, strategy_of
+from tests.soak.troubles import TROUBLES, TROUBLES_OF_MOVES, Trouble
 
 PACE = Pace(register=timedelta(seconds=10))
 """A node takes six times as long as a Pod: who has to wait for one stands out."""
@@ -56,8 +56,10 @@ def play(seed: int) -> Played:
             _drop_what_never_ran(stage)
         claims = sorted(_claims(stage))
         due = frozenset(lot.sample(claims, min(len(claims), lot.choice((1, 2, 3)))))
-        policies = [policy(pool, surge=_surge(lot)) for pool in fleet.pools]
-        troubles = tuple(one for one in TROUBLES if _befalls(one, stage, fleet, seed))
+        strategy = strategy_of(seed)
+        policies = [policy(pool, surge=_surge(lot), strategy=strategy) for pool in fleet.pools]
+        possible = (*TROUBLES, *TROUBLES_OF_MOVES) if strategy == "MoveFirst" else TROUBLES
+        troubles = tuple(one for one in possible if _befalls(one, stage, fleet, seed))
         asked = stage.cluster.store.revision
         for claim in sorted(due):
             stage.api.patch("NodeClaim", claim, {"metadata": {"annotations": {names.DUE: "true"}}})
@@ -103,7 +105,20 @@ def _is_over(stage: EmbeddedStage, due: frozenset[str]) -> bool:
     told = Counter((event["reason"], about(event)) for event in stage.api.find("Event"))
     left = due & _claims(stage)
     anchors = {annotation(pool, ANCHOR) for pool in stage.api.find("NodePool")}
-    return anchors <= {None, *left} and all(
-        told["NoSuccessorPossible", claim] or told["RotationFailed", claim] >= ATTEMPTS
-        for claim in left
-    )
+    if not anchors <= {None, *left}:
+        return False
+    for claim in left:
+        if told["NoSuccessorPossible", claim] or told["RotationFailed", claim] >= ATTEMPTS:
+            continue
+        if anchors != {None} or not _is_set_aside(stage, claim):
+            return False
+    return True
+
+
+def _is_set_aside(stage: EmbeddedStage, claim: str) -> bool:
+    """Return whether the node's move has failed, or a failed Pod may keep the node from being tried."""
+    if annotation(stage.api.get("NodeClaim", claim), names.MOVED_IN_VAIN):
+        return True
+    # A Pod that fails after its move has been stopped is recorded as after a drain.
+    records = (names.RETURNS, names.UNRECOVERED, names.VERIFICATION_FAILED)
+    return any(annotation(pool, key) for pool in stage.api.find("NodePool") for key in records)

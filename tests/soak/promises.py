@@ -12,6 +12,12 @@ from simulator.cluster.scheduling.snapshot import node_name_of
 from simulator.verdict.checks import complaints
 from simulator.verdict.history import Change, Object
 from simulator.verdict.lifecycle import marks_go_with_the_anchor, placeholder_leaves_with_the_delete
+from simulator.verdict.moves import (
+    kept_after_a_return,
+    moved_with_care,
+    replaced_before_the_delete,
+    successor_before_the_move,
+)
 from simulator.verdict.recovery import Workload, workload_of
 from simulator.verdict.rotations import rotations
 from tests.scenarios.reports import about, is_report
@@ -71,7 +77,7 @@ class _Excuse:
 
     workload: Workload | None
     drain: range
-    """The revisions from the delete of the NodeClaim until it was gone."""
+    """The revisions from the beginning of the move or the drain until its end."""
     only_for_capacity: bool
 
     def covers(self, birth: Change, why: str) -> bool:
@@ -86,16 +92,18 @@ def _excuses(world: Played) -> Iterator[_Excuse]:
     """Yield an excuse for each Pod that a Warning was about before the drain of the Pod's node."""
     pods = {pod_key(one.object): one.object for one in world.changes if one.kind == "Pod"}
     for one in (one for pool in world.pools for one in rotations(world.changes, pool)):
-        if not (one.deleted and one.gone):
+        begun = one.moved or one.deleted
+        ended = one.gone or one.cleared
+        if begun is None or ended is None:
             continue
         events = [
             change.object
             for change in world.changes
-            if one.anchored.revision < change.revision < one.deleted.revision
+            if one.anchored.revision < change.revision < begun.revision
             and is_report(change)
             and about(change.object) == one.claim
         ]
-        drain = range(one.deleted.revision, one.gone.revision)
+        drain = range(begun.revision, ended.revision)
         for reason in (MAY_WAIT, TOO_SMALL):
             named = {key for e in events if e["reason"] == reason for key in pods_named_by(e)}
             for key in sorted(named & pods.keys()):
@@ -120,4 +128,16 @@ def nothing_stays_behind(world: Played) -> Iterator[str]:
         yield from complaints(world.changes, pool, checks)
 
 
-PROMISES = (no_pod_waits_for_a_node, what_can_go_goes, nothing_stays_behind)
+def moves_keep_their_rules(world: Played) -> Iterator[str]:
+    """Yield each violation of the rules of the MoveFirst strategy."""
+    checks = (
+        successor_before_the_move,
+        moved_with_care,
+        replaced_before_the_delete,
+        kept_after_a_return,
+    )
+    for pool in world.pools:
+        yield from complaints(world.changes, pool, checks)
+
+
+PROMISES = (no_pod_waits_for_a_node, what_can_go_goes, nothing_stays_behind, moves_keep_their_rules)

@@ -14,16 +14,20 @@ from typing import ClassVar, NamedTuple
 from typing_extensions import override
 
 from simulator.cluster.apiclient import Resource
+from simulator.cluster.controllers.images import MISSING_IMAGES
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.controllers.leveltriggered import LevelTriggeredController
 from simulator.cluster.karpenter.provider import drop_taint
 from simulator.cluster.objects import name_of
 from simulator.cluster.scheduling.snapshot import node_name_of
-from simulator.cluster.store.kinds import NODES, PODS
-from simulator.verdict.queries import SURGE_FOR, label
+from simulator.cluster.store.kinds import NODECLAIMS, NODES, PODS
+from simulator.verdict.queries import POOL_LABEL, STATE, SURGE_FOR, annotation, label
 from tests.scenarios.embedded_stage import EmbeddedStage
+from tests.scenarios.policies import stamp
 from tests.scenarios.wishes import CPU, FAMILY, LICENCE, ZONE
 from tests.scenarios.world import World
 from tests.soak.fleet import OFFERED, ZONES, Fleet, daemon_set
+from tests.soak.lanes.move_deeds import NodeFault
 
 LATE = {"key": "example.com/agent-not-ready", "effect": "NoSchedule"}
 
@@ -100,6 +104,41 @@ class _Tainter(LevelTriggeredController):
         self._cluster.at(until, lift)
 
 
+def pods_fail_on_new_nodes(stage: EmbeddedStage, _: Fleet, lot: Random) -> None:
+    key, value = lot.choice(((READY_AFTER, "never"), (MISSING_IMAGES, "work")))
+    stage.cluster.add(NodeFault(stage, key, value, stage.now() + timedelta(days=1)))
+
+
+def a_user_stops_a_move(stage: EmbeddedStage, _: Fleet, lot: Random) -> None:
+    stage.cluster.add(_Freezer(stage, timedelta(seconds=lot.randint(0, 4))))
+
+
+class _Freezer(LevelTriggeredController):
+    """Freezes a NodePool for a minute, shortly after the first move has begun."""
+
+    watches: ClassVar[frozenset[Resource]] = frozenset({NODECLAIMS})
+
+    def __init__(self, stage: EmbeddedStage, delay: timedelta) -> None:
+        super().__init__(stage.cluster.store, stage.cluster.clock)
+        self._stage = stage
+        self._delay = delay
+        self._is_done = False
+
+    @override
+    def reconcile(self, now: datetime) -> None:
+        moving = [one for one in self.store.all(NODECLAIMS) if annotation(one, STATE) == "moving"]
+        if self._is_done or not moving:
+            return
+        self._is_done = True
+        world = World(self._stage, label(moving[0], POOL_LABEL) or "")
+        until = stamp(now + timedelta(minutes=1))
+        self._stage.cluster.at(now + self._delay, lambda: world.annotate_pool(freeze=until))
+
+
+TROUBLES_OF_MOVES = (
+    Trouble(pods_fail_on_new_nodes, 0.1, may_block=True),
+    Trouble(a_user_stops_a_move, 0.2),
+)
 TROUBLES = (
     Trouble(smaller_types_are_allowed, 0.5),
     Trouble(cheap_capacity_is_gone, 0.3),
