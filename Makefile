@@ -174,7 +174,7 @@ soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten inject
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
-twin: $(VENV)/.wheel ## run 128 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
+twin: $(VENV)/.wheel ## run 104 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
 	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \
 		$(if $(ROTATIONS),--rotations=$(ROTATIONS)) $(ARGS)
 

@@ -156,7 +156,7 @@ def _description(results: Sequence[Result]) -> Iterator[str]:
 def _outliers(results: Sequence[Result]) -> Iterator[str]:
     """Yield the clusters that dominate the hours of outage, and the sums without those clusters."""
 
-    def longest(result: Result) -> int:
+    def longest(result: Result) -> float:
         return max(result.value(setup, OUTAGE) for setup in Setup)
 
     def hours(group: Sequence[Result]) -> str:
