@@ -76,6 +76,7 @@ class EmbeddedCluster:
             *self.karpenter.controllers(),
             self.metacontroller,
         ]
+        self._disruption = next(part for part in self._parts if isinstance(part, Disruption))
         self._turn = 0
         self._at_this_moment = 0
         self._scheduled: list[tuple[datetime, int, Callable[[], None]]] = []
@@ -116,6 +117,8 @@ class EmbeddedCluster:
             for part in self._parts
             if (due := part.next_due()) is not None
         ]
+        if decision := self._disruption.next_decision():
+            dues.append(decision)
         if self._scheduled:
             dues.append(self._scheduled[0][0])
         return min(dues, default=None)

@@ -18,6 +18,7 @@ from tests.twin.apps import REGISTRY, Action, App, annotated
 from tests.twin.catalogue import REPAIRS, Entry, delete_tag, entry
 from tests.twin.clusters import DAY, HOUR, MINUTE, POOL
 from tests.twin.timeline import (
+    DO_NOT_DISRUPT,
     GOOD_IMAGE,
     breaks,
     is_service,
@@ -248,7 +249,17 @@ def lost_database(app: App) -> None:
             app.hang(pod)
         app.after(2 * DAY, partial(app.api.delete, "Deployment", app.name, app.name))
 
+    def protect_a_node_until_noon() -> None:
+        """Make the rollout take a second night, as in a larger NodePool."""
+        hosts = set(map(node_of, app.pods()))
+        nodes = (node for node in app.api.find("Node") if pool_of(node) == app.pool)
+        others = [node for node in nodes if name_of(node) not in hosts]
+        for node in sorted(others, key=time_of)[:1]:
+            app.annotate(node, DO_NOT_DISRUPT, "true")
+            app.after(app.until(12 * HOUR), partial(app.annotate, node, DO_NOT_DISRUPT, None))
+
     app.deploy(2)
+    _when_replaced_at_night(app, timedelta(0), protect_a_node_until_noon)
     app.declare(needs=0)
     app.after(6 * HOUR, partial(new_image, app))
     _when_replaced_at_night(app, timedelta(0), lambda: app.after(app.until(12 * HOUR), fail))

@@ -41,9 +41,9 @@ def neighbours_lost_to_successors(run: Timeline) -> Iterator[str]:
     hosts = {(namespace_of(pod), node_of(pod)) for pod in pods}
     for drain in run.drains:
         apps = sorted({outage.app for outage in down if node_of(outage.pod) == drain.node})
-        successors = [
-            move.record["successor"] for move in run.moves if move.at <= drain.at <= move.end
-        ]
+        # A successor can stay half empty long after its move has gone back.
+        moves = (move for move in run.moves if move.returned or drain.at <= move.end)
+        successors = [move.record["successor"] for move in moves if move.at <= drain.at]
         if hosts.intersection(product(apps, successors)):
             yield f"Karpenter consolidated {drain} into a successor, which took {', '.join(apps)} down"
 

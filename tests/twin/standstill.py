@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 from decimal import Decimal
-from itertools import groupby
+from itertools import groupby, islice
 from math import ceil, inf
 from operator import attrgetter
 
-from simulator.cluster.objects import annotations_of, name_of, uid_of
+from simulator.cluster.objects import (
+    Obj,
+    annotations_of,
+    controller_ref,
+    name_of,
+    namespace_of,
+    uid_of,
+)
 from simulator.cluster.scheduling.resources import amounts_of, requests_of
+from simulator.cluster.store.storage import StoreEvent
 from tests.twin.clusters import HOUR
 from tests.twin.measures import outages
 from tests.twin.timeline import GOOD_IMAGE, OWN_ALARM, Life, Timeline, is_work, node_of, pool_of
@@ -95,26 +104,53 @@ def _claims_at(run: Timeline, pool: str, at: datetime) -> Iterator[Life]:
 
 def _spare_node_hours(run: Timeline, pool: str) -> float:
     """Return the hours of the nodes that a tight packing of the scheduled Pods would not have needed."""
-    nodes: dict[str, Decimal] = {}
-    pods: dict[str, Decimal] = {}
+    usage = _Usage(pool)
     hours = 0.0
-    spare = 0
     since = run.changes[0].at
     for at, changes in groupby(run.changes, attrgetter("at")):
-        hours += spare * (at - since) / HOUR
+        hours += usage.spare_nodes() * (at - since) / HOUR
         since = at
-        for _, _, change, resource, obj in changes:
-            if resource.kind == "Node" and pool_of(obj) == pool:
-                nodes[name_of(obj)] = amounts_of(obj["status"]["allocatable"])["cpu"]
-                if change == "DELETED":
-                    del nodes[name_of(obj)]
-            elif resource.kind == "Pod":
-                pods.pop(uid_of(obj), None)
-                if change != "DELETED" and is_work(obj) and node_of(obj) in nodes:
-                    pods[uid_of(obj)] = requests_of(obj)["cpu"]
-        needed = _nodes_needed(pods.values(), max(nodes.values(), default=Decimal(0)))
-        spare = max(len(nodes) - needed, 0)
-    return hours + spare * (run.cluster.end - since) / HOUR
+        for change in changes:
+            usage.note(change)
+    return hours + usage.spare_nodes() * (run.cluster.end - since) / HOUR
+
+
+class _Usage:
+    """Follows the CPUs that a NodePool has, and those that its Pods request."""
+
+    def __init__(self, pool: str) -> None:
+        self._pool = pool
+        self._nodes: dict[str, Decimal] = {}
+        self._requests: dict[tuple[str, str], dict[str, Decimal]] = defaultdict(dict)
+        """The request of each Pod, by the namespace and name of its Deployment, if it has one."""
+        self._replicas: dict[tuple[str, str], int] = {}
+
+    def note(self, change: StoreEvent) -> None:
+        obj = change.obj
+        if change.resource.kind == "Deployment":
+            self._replicas[namespace_of(obj), name_of(obj)] = obj["spec"]["replicas"]
+        elif change.resource.kind == "Node" and pool_of(obj) == self._pool:
+            self._nodes[name_of(obj)] = amounts_of(obj["status"]["allocatable"])["cpu"]
+            if change.type == "DELETED":
+                del self._nodes[name_of(obj)]
+        elif change.resource.kind == "Pod":
+            requests = self._requests[namespace_of(obj), _deployment_of(obj)]
+            requests.pop(uid_of(obj), None)
+            if change.type != "DELETED" and is_work(obj) and node_of(obj) in self._nodes:
+                requests[uid_of(obj)] = requests_of(obj)["cpu"]
+
+    def spare_nodes(self) -> int:
+        wanted: list[Decimal] = []
+        for deployment, requests in self._requests.items():
+            # The graceful drain's second Pod must not make its node look needed.
+            wanted += islice(requests.values(), self._replicas.get(deployment))
+        needed = _nodes_needed(wanted, max(self._nodes.values(), default=Decimal(0)))
+        return max(len(self._nodes) - needed, 0)
+
+
+def _deployment_of(pod: Obj) -> str:
+    owner = controller_ref(pod) or {}
+    return str(owner["name"].rpartition("-")[0]) if owner.get("kind") == "ReplicaSet" else ""
 
 
 def _nodes_needed(requests: Iterable[Decimal], allocatable: Decimal) -> int:

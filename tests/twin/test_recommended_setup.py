@@ -199,6 +199,15 @@ def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_it
     assert_no_problems([problem] if left else [])
 
 
+@KnownFailure(
+    "A workload that fails on two new nodes halts the NodePool, although it would fail on any node.",
+    "halted: NodePool twin was halted on Wed 09 Dec 01:00, although its nodes were good",
+).xfail
+def test_an_app_that_loses_its_database_between_two_nights_halts_nothing() -> None:
+    run = play(cluster_of(*singles(1), app(incidents.lost_database, 16 * HOUR), until=3 * DAY))
+    assert_no_problems(breaches(run, run))
+
+
 def pin_the_first_image(it: App) -> None:
     it.api.patch("KWOKNodeClass", it.pool, {"spec": {"image": "first"}})
 

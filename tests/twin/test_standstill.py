@@ -70,6 +70,21 @@ def test_a_node_is_spare_from_when_its_pods_would_fit_on_another() -> None:
     assert figures(play(cluster.with_default_consolidation(), Setup.ALONE), SPARE) == (0,)
 
 
+@pytest.mark.slow
+def test_a_node_that_runs_only_the_graceful_drains_second_pod_is_spare() -> None:
+    run = play(cluster_of(app(catalogue.unrestartable, repair=NEVER), IMAGE))
+    _, successor = run.lives("Node")
+    hours = (successor[-1].at - successor[0].at) / HOUR
+    assert measure_standstill(run)[SPARE] == pytest.approx(hours, abs=0.01)
+
+
+@pytest.mark.parametrize("setup", [Setup.ALONE, Setup.TUNED])
+def test_the_delayed_retries_do_not_slow_an_opponents_rollout(setup: Setup) -> None:
+    cluster = cluster_of(*singles(2), app(incidents.new_image, 20 * HOUR))
+    exact = measure_standstill(play(cluster, setup, exact=True))[ALL_PATCHED]
+    assert measure_standstill(play(cluster, setup))[ALL_PATCHED] == pytest.approx(exact, abs=0.01)
+
+
 def test_the_pager_knows_each_critical_alert_that_a_running_server_can_cause() -> None:
     critical = {name for name, rule in ALERTS.items() if rule["labels"]["severity"] == "critical"}
     assert critical == {*EVALUATED, "NodeRotationUnattended"}

@@ -64,9 +64,17 @@ class Disruption(Reconciler):
         self._origin = context.clock.now()
         self._tick: datetime | None = None
         self._considered: tuple[Command, datetime] | None = None
+        self._budgets_change: datetime | None = None
+
+    def next_decision(self) -> datetime | None:
+        """Return when a decision is due that is no retry, and so must not come late."""
+        if self._considered is not None:
+            return self._considered[1]
+        return self._tick or self._budgets_change
 
     @override
     def reconcile(self, now: datetime) -> None:
+        self._budgets_change = None
         if self._considered is not None:
             self._look_again(now)
             return
@@ -84,7 +92,9 @@ class Disruption(Reconciler):
         elif self._decide(now):
             self._go_on_at(now)
         else:
-            self.wake_at_next(now, self._later(now))
+            changes = (next_change(pool, now) for pool in self._plans.pools())
+            self._budgets_change = min(filter(None, changes), default=None)
+            self.wake_at_next(now, self._later())
 
     def _go_on_at(self, moment: datetime) -> None:
         """Look again out of turn: after a command at once, while an instance is launched soon."""
@@ -218,11 +228,11 @@ class Disruption(Reconciler):
     def _left(self, reason: str, now: datetime) -> dict[str, int]:
         return allowances(self._plans.pools(), self.context.view().machines, reason, now)
 
-    def _later(self, now: datetime) -> list[datetime | None]:
+    def _later(self) -> list[datetime | None]:
         """Return when an answer may change although nothing is written."""
         return [
             *self.context.memory.nominated.values(),
-            *(next_change(pool, now) for pool in self._plans.pools()),
+            self._budgets_change,
             *(protected_until(pod) for pod in self.context.view().pods),
         ]
 
