@@ -169,12 +169,12 @@ soak: $(if $(SEEDS),,soak-tests soak-lanes twin)
 soak-tests: $(VENV)/.wheel ## run `make test` and `make test-slow` with all their random cases (part of soak)
 	NODEROTATION_SOAK=1 $(TESTS) --dist=worksteal --timeout=1800 --ignore=tests/soak/test_worlds.py $(ARGS)
 
-soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, ten injected bugs and 10,000 rotations under faults (part of soak)
+soak-lanes: $(VENV)/.wheel ## test parallel rotations with 200 nodes, twelve injected bugs and 10,000 rotations under faults (part of soak)
 	NODEROTATION_NODES=200 $(RUN) pytest tests/soak/lanes/test_night.py -n2 -rP --show-capture=stderr
 	$(RUN) pytest tests/soak/lanes/mutation.py -nauto --dist=worksteal -v
 	PYTHONPATH=. $(RUN) tests.soak.lanes --jobs=0
 
-twin: $(VENV)/.wheel ## run 104 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
+twin: $(VENV)/.wheel ## run 160 random clusters with noderotation and with two set-ups of Karpenter, and compare the runs (part of soak)
 	PYTHONPATH=. $(RUN) tests.twin $(if $(SEED),--seed=$(SEED)) $(if $(CLUSTERS),--clusters=$(CLUSTERS)) \
 		$(if $(ROTATIONS),--rotations=$(ROTATIONS)) $(ARGS)
 

@@ -102,15 +102,15 @@ def _run(
     return sorted(results, key=lambda result: result.seed)
 
 
-def _known_breach(result: Result) -> KnownFailure | None:
-    return KNOWN_BREACHES.get((result.variant, result.seed))
+def _known_breaches(result: Result) -> Sequence[KnownFailure]:
+    return KNOWN_BREACHES.get((result.variant, result.seed), ())
 
 
 def _problems(results: Sequence[Result]) -> list[str]:
     problems = [
         f"seed {result.seed}: {text}"
         for result in results
-        for text in unexpected(result.breaches, _known_breach(result))
+        for text in unexpected(result.breaches, _known_breaches(result))
     ]
     if len(results) >= _FEWEST_TO_COMPARE:
         problems += missed_targets(sums(results, Setup.NODEROTATION), sums(results, Setup.ALONE))
@@ -119,7 +119,7 @@ def _problems(results: Sequence[Result]) -> list[str]:
 
 @click.command()
 @click.option("--seed", "first", default=1, show_default=True, help="The first seed.")
-@click.option("--clusters", type=click.IntRange(1), default=104, show_default=True)
+@click.option("--clusters", type=click.IntRange(1), default=160, show_default=True)
 @click.option(
     "--group",
     type=click.Choice([each.value for each in Group]),
@@ -166,7 +166,7 @@ def main(
         results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
     click.echo("\n".join((*report(results), "")))
     for result in results:
-        if known := _known_breach(result):
+        for known in _known_breaches(result):
             click.echo(f"Known failure in seed {result.seed}: {known.cause}")
     problems = _problems(results)
     click.echo("\n".join(("", *problems, "FAILED" if problems else "passed")))

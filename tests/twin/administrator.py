@@ -162,7 +162,11 @@ class Administrator:
     def _follow_advice(self, fault: Fault) -> None:
         pages = self._pages_about(fault)
         for pool in sorted({page.pool for page in pages if "`noderotation resume" in page.text}):
-            self._note_command(f"noderotation resume {pool}")
+            text = f"noderotation resume {pool}"
+            # Two faults that are repaired together need one command.
+            if Command(self._stage.now(), text) in self.commands:
+                continue
+            self._note_command(text)
             ran = self._stage.command_at_once("resume", pool)
             assert ran.status == 0, ran
 

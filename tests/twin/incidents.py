@@ -240,14 +240,14 @@ def broken_tenant(app: App, lasts: timedelta) -> None:
 def lost_database(app: App) -> None:
     """A good image arrives. At noon after its Pods have moved, a retired app loses its database.
 
-    From then on, its two replicas are Ready on no node. Its team deletes it two days later.
+    From then on, its two replicas are Ready on no node. Its team deletes it five days later.
     """
 
     def fail() -> None:
         app.watch("Pod", "ADDED", app.hang)
         for pod in app.pods():
             app.hang(pod)
-        app.after(2 * DAY, partial(app.api.delete, "Deployment", app.name, app.name))
+        app.after(5 * DAY, partial(app.api.delete, "Deployment", app.name, app.name))
 
     def protect_a_node_until_noon() -> None:
         """Make the rollout take a second night, as in a larger NodePool."""

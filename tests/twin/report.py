@@ -113,7 +113,8 @@ def sums_table(results: Sequence[Result]) -> Iterator[str]:
 
 
 def _values(results: Sequence[Result], setup: Setup, name: str) -> list[float]:
-    return [each.value(setup, name) for each in results if each.has(name)]
+    """Return the values to one decimal, so that a few seconds of a node make no cluster better or worse."""
+    return [round(each.value(setup, name), 1) for each in results if each.has(name)]
 
 
 def _figure(value: float) -> str:

@@ -70,8 +70,9 @@ def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: 
 
 
 def test_a_known_breach_must_occur_and_must_be_the_only_one() -> None:
-    known = KnownFailure("A late crash goes unnoticed.", "spread: ")
+    known = [KnownFailure("A late crash goes unnoticed.", "spread: ")]
     assert unexpected(["spread: 3 nodes"], known) == []
     assert unexpected([], known)
+    assert unexpected(["spread: 3 nodes", "spread: 4 nodes"], known)
     assert unexpected(["lost: a volume"], known)
     assert unexpected(["spread: 3 nodes", "lost: a volume"], known)

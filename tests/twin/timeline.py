@@ -386,7 +386,9 @@ class Timeline:
         is_successor = any(move.record["successor"] == node for move in self.moves)
         if not is_successor or STATE in annotations_of(deleted.obj):
             return False
-        left = filter(None, (life.before(deleted.at) for life in pods))
+        # The last Pod can leave in the same instant, so only the order of the writes tells.
+        earlier = ([each for each in life if each.revision < deleted.revision] for life in pods)
+        left = (each[-1].obj for each in earlier if each and each[-1].type != "DELETED")
         return not any(map(is_serving, left))
 
     @cached_property
