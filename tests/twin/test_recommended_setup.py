@@ -157,7 +157,7 @@ def test_stock_karpenter_patches_the_messy_cluster_within_hours() -> None:
 
 @KnownFailure(
     "After two returns, an untidy app's node waits for its last window, and a critical alert keeps firing.",
-    r"Unpatched: .*locking.* \(WaitingAfterReturn\)\. Pages: NodeRotationMoveReturned, for 3\d\d hours",
+    r"Unpatched: .*locking.*, after 2 returns\. Pages: NodeRotationMoveReturned, for 3\d\d hours",
 ).xfail
 def test_the_messy_cluster_is_patched_in_two_weeks_without_a_page() -> None:
     """Only the node of the app without an image may stay."""
@@ -167,9 +167,10 @@ def test_the_messy_cluster_is_patched_in_two_weeks_without_a_page() -> None:
     # A Node's name contains the name of its NodeClaim.
     left = [claim for claim in unpatched(run) if claim not in node_of(stranded)]
     pods = (pod for pod in run.before("Pod", end) if any(claim in node_of(pod) for claim in left))
+    returns = sum(name_of(move.claim[0].obj) in left for move in run.moves if move.returned)
     alerts = ", ".join(sorted({page.alert for page in run.pages}))
     problem = (
-        f"Unpatched: the nodes of {', '.join(map(namespace_of, pods))} ({why_not_rotated(run, left)})."
+        f"Unpatched: the nodes of {', '.join(map(namespace_of, pods))}, after {returns} returns."
         f" Pages: {alerts}, for {measure_standstill(run)[ALERT_HOURS]:.0f} hours"
     )
     assert run.commands == []
