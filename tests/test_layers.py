@@ -99,7 +99,7 @@ def copy_of_the_package(folder: Path) -> Path:
         ),
         ("hooks/drain/verdict.py", "import hooks.rotation.model.nodes", [LAYERS]),
         ("hooks/rotation/reconcile.py", "import hooks.drain.model", [LAYERS]),
-        ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.wait", [CORE_LAYERS]),
+        ("hooks/rotation/checks/start.py", "import hooks.rotation.steps.surge", [CORE_LAYERS]),
         ("hooks/sync/nodepool.py", "import flask", ["Only hooks.app uses Flask"]),
         ("hooks/app/routes.py", "import gunicorn", ["Only hooks.server knows"]),
         ("hooks/app/routes.py", "import prometheus_client", ["Only hooks.telemetry uses"]),

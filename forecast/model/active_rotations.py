@@ -50,7 +50,7 @@ class ActiveRotation:
     @property
     def is_canary(self) -> bool:
         """Whether the rotation moves Pods onto an unproven revision."""
-        move = self.lane.moving
+        move = self.lane.to_verify
         return move is not None and move.claim == self.claim.name and move.canary
 
 

@@ -28,7 +28,7 @@ from hooks.rotation.policy.schedule import (
     expected_pre_pull_time,
     latest_optional_wait,
 )
-from hooks.rotation.steps.waiting import may_wait_from
+from hooks.rotation.state.lanes import may_wait_from
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.

@@ -193,10 +193,10 @@ def _with_blocked_workloads(load: NodeLoad, fleet: Fleet, claim: Claim) -> NodeL
 def _with_arriving_workloads(load: NodeLoad, pool: Pool, claim: Claim) -> NodeLoad:
     """Add the workloads whose Pods wait for this NodeClaim, after a rotation without a successor."""
     for lane in pool.lanes:
-        move = lane.verifying
-        if move and not move.surge and move.started <= claim.created and lane.last_workloads:
+        record = lane.verifying
+        if record and not record.surge and record.started <= claim.created and lane.last_workloads:
             workloads = load.workloads | lane.last_workloads
-            load = replace(load, workloads=workloads, moved=load.moved + move.workloads)
+            load = replace(load, workloads=workloads, moved=load.moved + record.workloads)
     return load
 
 

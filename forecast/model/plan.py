@@ -19,7 +19,7 @@ from forecast.model.simulation import InitialPoolState, simulate
 from forecast.model.verification import Evidence, read_evidence
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Failures
+from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from hooks.rotation.state.halt import halt_of
@@ -44,7 +44,7 @@ class PoolPlan:
     """False if nodes are late, but the forecast is too large to test policy changes."""
 
     @property
-    def halt(self) -> Failures | None:
+    def halt(self) -> FailedRotations | None:
         """The failed verifications that have halted the NodePool, or None if it is not halted."""
         return None if self.policy is None else halt_of(self.pool, self.policy)
 

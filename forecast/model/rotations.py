@@ -20,7 +20,7 @@ from hooks.rotation.checks.move_checks import has_failed_before
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.policy.due import is_requested
 
 
@@ -48,14 +48,14 @@ class Rotations:
                     lane.number, last_rotation_at=obs.now, last_workloads=lane.workloads
                 )
         for each in model.evidence.pending:
-            self._verify(each.lane, each.move, each.recovered_by, each.until)
+            self._verify(each.lane, each.record, each.recovered_by, each.until)
 
     def start(self, node: SimulatedNode, candidate: Candidate) -> None:
         """Start a new rotation of the node in the candidate's lane."""
         model = self._model
         now = model.now
         mode = candidate.mode
-        move = candidate.move
+        move = candidate.to_verify
         if node.due is None:
             # The search has taken the node in place of an early one that is skipped.
             model.mark_if_early(node, now)
@@ -80,7 +80,7 @@ class Rotations:
             for_drift=node.claim.name if node.trigger == "Drifted" else None,
             mode=mode,
             workloads=node.load.workloads,
-            moving=move,
+            to_verify=move,
             successor_size=candidate.size or None,
         )
         model.state.awaited = None
@@ -143,7 +143,7 @@ class Rotations:
         if (number := model.state.in_progress.get(node)) is None:
             return
         lane = model.state.lanes[number]
-        move = lane.moving
+        move = lane.to_verify
         if move is not None and move.canary:
             until = model.canaries.blocks_while_waiting(node, model.now, model.queue)
             if until <= model.now:
@@ -152,7 +152,7 @@ class Rotations:
                 model.events.schedule_at(until, partial(self._wait, node))
         reserved = node.load.blocked or lane.reserved
         model.state.lanes[number] = replace(
-            lane, delete_decided=True, waiting=reserved, moving=move
+            lane, delete_decided=True, waiting=reserved, to_verify=move
         )
         model.schedule_sync(model.now)
         model.wake_waiting_pools()
@@ -177,17 +177,19 @@ class Rotations:
         if node.rotation is None:
             if has_failed or is_cancelled:
                 self._lives.enqueue_when_due(node)
-        elif lane is not None and lane.moving is not None and lane.moving.canary:
+        elif lane is not None and lane.to_verify is not None and lane.to_verify.canary:
             # Without a surge, the Pods are Ready only once the new node is.
             recovered = max(now, node.rotation.start + model.attempts.surge_time)
             verified = model.canaries.verify(node, recovered, model.queue)
-            self._verify(lane.number, lane.moving, recovered, verified)
+            self._verify(lane.number, lane.to_verify, recovered, verified)
         elif (
-            lane is not None and lane.moving is not None and lane.number > model.policy.parallelism
+            lane is not None
+            and lane.to_verify is not None
+            and lane.number > model.policy.parallelism
         ):
             # A lane that stood in for a waiting one keeps its place until its cooldown is over.
             rested = add_clamped(now, model.policy.cooldown_after)
-            self._verify(lane.number, replace(lane.moving, workloads=()), now, rested)
+            self._verify(lane.number, replace(lane.to_verify, workloads=()), now, rested)
         model.schedule_sync(self._next_sync_after(node.rotation))
         model.wake_waiting_pools()
 
@@ -218,7 +220,9 @@ class Rotations:
         # During the cooldown, the queue is delayed for the same cause as during the rotation.
         return add_clamped(now, model.policy.cooldown_after)
 
-    def _verify(self, number: int, move: Move, recovered: datetime, until: datetime) -> None:
+    def _verify(
+        self, number: int, move: VerificationRecord, recovered: datetime, until: datetime
+    ) -> None:
         """Keep a verification in the lane until the given time. Its workloads recover at ``recovered``."""
         model = self._model
         now = self._model.now

@@ -17,12 +17,12 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Broken, DriftProbe, Failures
+from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.steps.halt import is_still_broken
+from hooks.rotation.upkeep.halt import is_still_broken
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class DriftLoop:
 class SafetyStatus:
     """Whether a NodePool is halted, which rotations it is verifying, and which nodes it skips."""
 
-    halt: Failures | None = None
+    halt: FailedRotations | None = None
     verifications: Sequence[PendingVerification] = ()
     skipped: Sequence[SkippedNode] = ()
     drift_loop: DriftLoop | None = None
@@ -92,7 +92,7 @@ def describe_broken(broken: Broken) -> str:
     )
 
 
-def describe_trial(halt: Failures) -> str:
+def describe_trial(halt: FailedRotations) -> str:
     """Return sentences about the one rotation that a halt allows, or "" if it allows none."""
     when = "The trial starts in a maintenance window."
     if halt.trial_is_harmless:

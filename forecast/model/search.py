@@ -24,7 +24,7 @@ from hooks.rotation.checks.start import (
     candidate_blocker,
     claim_blocker,
 )
-from hooks.rotation.health.moved_pods import Failure
+from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.recovery import count_before_drain
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
@@ -33,7 +33,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.policy.due import fallback_applies, mode_for
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.selection.choice import choose
@@ -200,7 +200,7 @@ class _Candidate(Candidate):
         return self.canaries.moved_pods_blocker(self.situation.now)
 
     @override
-    def failing_moved_pods(self) -> list[Failure]:
+    def failing_moved_pods(self) -> list[FailingPod]:
         return self.canaries.failing_moved_pods(self.situation.now)
 
     @override
@@ -219,7 +219,7 @@ class _Candidate(Candidate):
         return self.predictor.is_last_chance(self.claim, hazards, self.situation.now)
 
     @override
-    def _plan_move(self) -> Move | None:
+    def _plan_verification(self) -> VerificationRecord | None:
         now = self.situation.now
         moved = self.life.load.moved
         canary = self.canaries.is_canary(self.life, now)
@@ -229,4 +229,8 @@ class _Candidate(Candidate):
             ready = {each.identity: each.ready for each in counted}
             moved = tuple(each._replace(ready=ready.get(each.identity, 0)) for each in moved)
         surge = self.mode is Mode.SURGE
-        return Move(self.claim.name, now, moved, surge=surge, canary=canary) if moved else None
+        return (
+            VerificationRecord(self.claim.name, now, moved, surge=surge, canary=canary)
+            if moved
+            else None
+        )

@@ -16,7 +16,7 @@ from typing import Final
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
-from hooks.rotation.health.moved_pods import Failure
+from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.blockers import StartBlocker
@@ -24,7 +24,7 @@ from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
-from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from hooks.rotation.model.verification import Soaking, phase_of
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.state.records import blocks_lane, recovery_deadline
@@ -38,7 +38,7 @@ class PendingVerification:
     """A finished rotation in the snapshot whose verification still blocks its lane."""
 
     lane: int
-    move: Move
+    record: VerificationRecord
     awaited: tuple[Workload, ...]
     """The workloads that have fewer Ready Pods than before the rotation."""
     recovered_by: datetime
@@ -62,7 +62,7 @@ class Evidence:
     pending: tuple[PendingVerification, ...] = ()
     moved_pods_blocker: StartBlocker | None = None
     """Why the Pods that earlier rotations moved allow no drain, or None if they do."""
-    failures: tuple[Failure, ...] = ()
+    failures: tuple[FailingPod, ...] = ()
     """Those Pods, as far as they fail."""
 
     def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
@@ -72,7 +72,7 @@ class Evidence:
         """
         pending = (
             replace(each, recovered_by=ready_at, until=each.until - (each.recovered_by - ready_at))
-            if not each.move.surge and now < ready_at < each.recovered_by
+            if not each.record.surge and now < ready_at < each.recovered_by
             else each
             for each in self.pending
         )
@@ -104,28 +104,28 @@ def pending_verifications(
     safety = policy.safety
     now = obs.now
     for lane in obs.pool.lanes:
-        move = lane.verifying
-        if move is None or not blocks_lane(move, policy):
+        record = lane.verifying
+        if record is None or not blocks_lane(record, policy):
             continue
-        awaited = tuple(each for each in move.workloads if _is_awaited(fleet, each, move))
-        timeout = recovery_deadline(move, safety, awaited)
+        awaited = tuple(each for each in record.workloads if _is_awaited(fleet, each, record))
+        timeout = recovery_deadline(record, safety, awaited)
         # A canary whose Pods turn unready during the soak gets more time, and then soaks again.
-        if isinstance(phase_of(move), Soaking):
+        if isinstance(phase_of(record), Soaking):
             timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
-        if move.canary and move.changes_revision:
-            proof = proven_at(fleet, obs.claims, move.new, safety.canary_soak, now)
+        if record.canary and record.changes_revision:
+            proof = proven_at(fleet, obs.claims, record.new, safety.canary_soak, now)
             soaked = add_clamped(
-                recovered if awaited else move.recovered or now, safety.canary_soak
+                recovered if awaited else record.recovered or now, safety.canary_soak
             )
             until = max(min(soaked, proof or soaked), recovered)
-        pending.append(PendingVerification(lane.number, move, awaited, recovered, until))
+        pending.append(PendingVerification(lane.number, record, awaited, recovered, until))
     return tuple(pending)
 
 
-def _is_awaited(fleet: Fleet, workload: Workload, move: Move) -> bool:
+def _is_awaited(fleet: Fleet, workload: Workload, record: VerificationRecord) -> bool:
     try:
-        return missing_pods(fleet, workload, move.started) > 0
+        return missing_pods(fleet, workload, record.started) > 0
     except ListTooLongError:
         return True
 
@@ -142,7 +142,7 @@ class CanaryPredictor:
         self._failures = [each for each in evidence.failures if each.lasting_from <= obs.now]
         self._repaired_at = obs.now + _TIME_TO_REPAIR
         for verification in evidence.pending:
-            if verification.move.canary:
+            if verification.record.canary:
                 self._prove(verification.until)
 
     def moved_pods_blocker(self, now: datetime) -> StartBlocker | None:
@@ -152,7 +152,7 @@ class CanaryPredictor:
             return None
         return blocker
 
-    def failing_moved_pods(self, now: datetime) -> list[Failure]:
+    def failing_moved_pods(self, now: datetime) -> list[FailingPod]:
         """Return the moved Pods that have kept failing in the snapshot, until they are taken as repaired."""
         return self._failures if now < self._repaired_at else []
 

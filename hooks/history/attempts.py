@@ -20,7 +20,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.ahead import is_ahead
 from hooks.rotation.policy.due import is_requested
@@ -102,11 +102,11 @@ def with_return(attempt: Attempt, pool: Pool, claim: str, before: datetime) -> A
 
 def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Attempt:
     """Return what the NodePool's annotations alone say about the lane's attempt."""
-    move, decided = lane.moving, lane.draining_at
-    chosen = move.started if move and abs(started - move.started) <= _START_DELAY else started
+    record, decided = lane.to_verify, lane.draining_at
+    chosen = record.started if record and abs(started - record.started) <= _START_DELAY else started
     is_ready = lane.mode is Mode.SURGE and lane.delete_decided
     return replace(
-        Attempt(started) if move is None else attempt_of_move(move),
+        Attempt(started) if record is None else attempt_of_move(record),
         started_at=started,
         mode=_MOVE_FIRST if lane.moves_first else _MODES[lane.mode],
         reason="Drift" if lane.for_drift == lane.anchor else "",
@@ -116,14 +116,14 @@ def attempt_of_lane(lane: Lane, started: datetime, policy: Policy | None) -> Att
     )
 
 
-def attempt_of_move(move: Move) -> Attempt:
+def attempt_of_move(record: VerificationRecord) -> Attempt:
     """Return what a ``moving`` or ``verifying`` annotation says about its attempt."""
-    titles = sorted(workload.title for workload in move.workloads)
-    image = move.new.image if move.new else ""
+    titles = sorted(workload.title for workload in record.workloads)
+    image = record.new.image if record.new else ""
     return Attempt(
-        move.started,
-        canary=move.canary,
-        successor=Successor(name=move.successor, image_id=image) if move.successor else None,
+        record.started,
+        canary=record.canary,
+        successor=Successor(name=record.successor, image_id=image) if record.successor else None,
         workloads=tuple(titles[:MAX_WORKLOADS]),
         more_workloads=len(titles[MAX_WORKLOADS:]),
     )

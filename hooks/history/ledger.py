@@ -133,10 +133,10 @@ class Ledger:
         uid = lane.anchor_uid or next(by_name, decision.claim)
         if decision.step in {Step.COMPLETED, Step.VANISHED} and not self._recorded.get((uid, None)):
             # The node has no entry if an older release drained it.
-            image = lane.moving.old.image if lane.moving else ""
+            image = lane.to_verify.old.image if lane.to_verify else ""
             self._nodes.setdefault(uid, TrackedNode(decision.claim, image_id=image))
             if decision.step is Step.COMPLETED:
-                began = lane.moving.started if lane.moving else lane.draining_at
+                began = lane.to_verify.started if lane.to_verify else lane.draining_at
                 started = began if isinstance(began, datetime) else obs.now
                 self._completed[uid] = attempts.attempt_of_lane(lane, started, policy)
         node, claim = self._nodes.get(uid), self._claims.get(uid)
@@ -263,8 +263,10 @@ class Ledger:
     def conclude(self, uid: str, events: Sequence[tuple[str, str]]) -> None:
         """Give a node that is gone its outcome. ``events`` are the reasons and notes of its Events."""
         node, pool = self._nodes[uid], self._last.pool if self._last else None
-        moves = [] if pool is None else [pool.last_verified, *(p.verifying for p in pool.lanes)]
-        verified = (attempts.attempt_of_move(m) for m in moves if m and m.claim == node.node_claim)
+        records = [] if pool is None else [pool.last_verified, *(p.verifying for p in pool.lanes)]
+        verified = (
+            attempts.attempt_of_move(m) for m in records if m and m.claim == node.node_claim
+        )
         completed = self._completed.pop(uid, None) or next(verified, None)
         other = endings.cause_in_events(events)
         if other[0] is None and node.node_claim in self._unused:

@@ -56,12 +56,12 @@ from hooks.rotation.model.records import (
     NOTHING_UNRECOVERED,
     NOTHING_WATCHED,
     DriftProbe,
-    Failures,
+    FailedRotations,
     HealthUnknown,
-    Move,
     Revision,
     Shortages,
     Unrecovered,
+    VerificationRecord,
     Watch,
 )
 from hooks.rotation.model.selectors import Requirement
@@ -85,10 +85,10 @@ _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
 _COUNT_PATTERN: Final = re.compile(r"[0-9]{1,9}")
 _STATES: Final[dict[str, ClaimState]] = {state.value: state for state in ClaimState}
 _RECORDS: Final[Mapping[str, Any]] = {
-    **{lane_key(lane, names.VERIFYING): Move for lane in range(1, MAX_LANES + 1)},
-    names.LAST_VERIFIED: Move,
+    **{lane_key(lane, names.VERIFYING): VerificationRecord for lane in range(1, MAX_LANES + 1)},
+    names.LAST_VERIFIED: VerificationRecord,
     names.WATCHED: Watch,
-    names.VERIFICATION_FAILED: Failures,
+    names.VERIFICATION_FAILED: FailedRotations,
     names.UNRECOVERED: Unrecovered,
     names.RETURNS: Returns,
     names.DRIFT_PROBE: DriftProbe,
@@ -257,9 +257,9 @@ def pool_from(shape: PoolShape) -> Pool:
         due_before=parse_timestamp(annotations.get("due_before")),
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
-        last_verified=valid_record(Move, annotations.get("last_verified")),
+        last_verified=valid_record(VerificationRecord, annotations.get("last_verified")),
         watch=valid_record(Watch, annotations.get("watch")) or NOTHING_WATCHED,
-        failures=valid_record(Failures, annotations.get("failures")),
+        failures=valid_record(FailedRotations, annotations.get("failures")),
         unrecovered=valid_record(Unrecovered, annotations.get("unrecovered"))
         or NOTHING_UNRECOVERED,
         shortages=valid_record(Shortages, annotations.get("shortages")) or NO_SHORTAGES,

@@ -13,7 +13,7 @@ from hooks.protocol.records import valid_record
 from hooks.rotation.model.durations import parse_timestamp
 from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, LANE_KEYS, STORED_FIELDS, Lane, Mode
 from hooks.rotation.model.parsed import ParsedTime
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 
 
 def _parse_hashes(text: str) -> frozenset[str]:
@@ -26,7 +26,7 @@ _PARSERS: Final[Mapping[object, Callable[[str], Any]]] = {
     Mode: lambda text: next((mode for mode in Mode if mode == text), Mode.SURGE),
     frozenset[str]: _parse_hashes,
     frozenset[str] | None: _parse_hashes,
-    Move | None: partial(valid_record, Move),
+    VerificationRecord | None: partial(valid_record, VerificationRecord),
 }
 """The function that parses an annotation's value, for each type of field other than ``bool``."""
 _FIELDS: Final = {
@@ -56,5 +56,5 @@ def _parse_lane(number: int, texts: Mapping[str, str]) -> Lane:
     lane = Lane(number, leftovers=frozenset(texts).intersection(ACTIVE_ROTATION_KEYS), **values)
     # An invalid `moving` record is replaced before the delete, and a record of another NodeClaim was left
     # behind by an older release.
-    is_foreign = lane.moving is not None and lane.moving.claim != lane.anchor
-    return replace(lane, moving=None) if is_foreign else lane
+    is_foreign = lane.to_verify is not None and lane.to_verify.claim != lane.anchor
+    return replace(lane, to_verify=None) if is_foreign else lane

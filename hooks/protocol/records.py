@@ -20,19 +20,19 @@ from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.records import (
     DriftProbe,
-    Failures,
+    FailedRotations,
     HealthUnknown,
-    Move,
     Shortages,
     Unrecovered,
+    VerificationRecord,
     Watch,
 )
 
 Record = TypeVar(
     "Record",
-    Move,
+    VerificationRecord,
     Watch,
-    Failures,
+    FailedRotations,
     Unrecovered,
     Shortages,
     DriftProbe,

@@ -154,7 +154,7 @@ class MovingRotation(GovernedRotation):
 
     @property
     def _is_canary(self) -> bool:
-        return self.lane.moving is not None and self.lane.moving.canary
+        return self.lane.to_verify is not None and self.lane.to_verify.canary
 
     @lazy
     def reason_to_wind_down(self) -> Ending | None:

@@ -40,16 +40,16 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     with_lane_keys,
 )
-from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, wait
-from hooks.rotation.steps.closing import review_closed_nodes
-from hooks.rotation.steps.drift import review_drift_probe
-from hooks.rotation.steps.faulty_nodes import close_faulty_nodes
-from hooks.rotation.steps.move_permissions import review_permissions
-from hooks.rotation.steps.registration import record_registration
-from hooks.rotation.steps.returns import reopen_after_moves, review_returns
-from hooks.rotation.steps.setbacks import record_setbacks
+from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, surge
 from hooks.rotation.steps.start import begin, give_way
-from hooks.rotation.steps.verify.lanes import review_rotations
+from hooks.rotation.upkeep.closing import review_closed_nodes
+from hooks.rotation.upkeep.drift import review_drift_probe
+from hooks.rotation.upkeep.faulty_nodes import close_faulty_nodes
+from hooks.rotation.upkeep.move_permissions import review_permissions
+from hooks.rotation.upkeep.registration import record_registration
+from hooks.rotation.upkeep.returns import reopen_after_moves, review_returns
+from hooks.rotation.upkeep.setbacks import record_setbacks
+from hooks.rotation.upkeep.verify.lanes import review_rotations
 
 ContextT = TypeVar("ContextT")
 
@@ -357,22 +357,22 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 drain.delete,
                 _successor_is_up,
             ),
-            Row(Step.WAIT_AGAIN, _is_delete_decided, wait.wait_again),
+            Row(Step.WAIT_AGAIN, _is_delete_decided, surge.wait_again),
             Row(
                 Step.BEGIN_AGAIN,
                 lambda r: r.lane.delete_decided and r.is_state(None),
-                wait.begin_again,
+                surge.begin_again,
             ),
             Row(
                 Step.DECIDE_DELETE,
                 _may_decide_to_delete,
-                wait.decide_to_delete,
+                surge.decide_to_delete,
                 _successor_is_ready,
             ),
             Row(
                 Step.AWAIT_SUCCESSOR,
                 lambda r: r.is_state(None, ClaimState.PENDING),
-                wait.await_successor,
+                surge.await_successor,
             ),
             Row(
                 Step.RETRY,

@@ -19,7 +19,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reconcile import decide
 from hooks.rotation.state.lanes import must_end_sync
-from hooks.rotation.steps.hold import with_hold
+from hooks.rotation.upkeep.hold import with_hold
 
 MAX_DELETE_DECISIONS: Final = 10
 """The most lanes that decide to delete their node in one sync, because each decision takes many reads.

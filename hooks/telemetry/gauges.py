@@ -14,7 +14,7 @@ from hooks.rotation.model.decision import PoolGauges
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import Malformed, ParsedTime
-from hooks.rotation.model.records import Failures
+from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.state.halt import name_image, name_workloads
 from hooks.telemetry import definitions
 from hooks.telemetry.definitions import Metric
@@ -57,7 +57,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
     }
 
 
-def halt_labels_of(halt: Failures) -> tuple[str, ...]:
+def halt_labels_of(halt: FailedRotations) -> tuple[str, ...]:
     """Return the values of the labels of ``noderotation_halt_info`` that follow ``nodepool``."""
     # Prometheus drops a label whose value is empty, so a missing value is spelled out.
     values = (

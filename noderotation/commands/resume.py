@@ -27,7 +27,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Failures
+from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.halt import describe_failure, halt_of
 from noderotation.console import print_note, print_result
@@ -151,9 +151,9 @@ def _plan(cluster: AdminClient, nodepool: Json, *, skip_verification: bool) -> R
     if returns:
         keys.add(names.RETURNS)
     pending = {
-        lane_key(lane.number, names.VERIFYING): move.claim
+        lane_key(lane.number, names.VERIFYING): record.claim
         for lane in pool.lanes
-        if (move := lane.pending_verification)
+        if (record := lane.pending_verification)
     }
     # The other lanes moved their Pods onto the same image, so their verifications would halt the NodePool
     # again at once.
@@ -195,7 +195,7 @@ def _is_in_progress(pool: Pool, entry: Return) -> bool:
     return isinstance(decided_at, datetime) and decided_at <= entry.at
 
 
-def _find_halt(cluster: AdminClient, pool: Pool) -> Failures | None:
+def _find_halt(cluster: AdminClient, pool: Pool) -> FailedRotations | None:
     """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
     if pool.failures is None:
         return None

@@ -25,7 +25,7 @@ from hooks.rotation.model.durations import add_clamped, parse_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Budget, Controller, Pod, Volume
-from hooks.rotation.steps.registration import registers_again_since
+from hooks.rotation.upkeep.registration import registers_again_since
 from noderotation.console import InputError
 from noderotation.inputs.check_inputs import inputs_of
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document

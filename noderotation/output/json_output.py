@@ -246,8 +246,8 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
         "halt": _halt_fields(status),
         "verifications": [
             {
-                "nodeClaim": each.move.claim,
-                "canary": each.move.canary,
+                "nodeClaim": each.record.claim,
+                "canary": each.record.canary,
                 "awaitedWorkloads": [workload.title for workload in each.awaited],
                 "recoveryDeadline": each.recovered_by if each.awaited else None,
                 "soakEnd": each.until if each.soaking else None,

@@ -443,8 +443,8 @@ def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
 
 
 def _describe_verification(verification: PendingVerification, now: datetime) -> str:
-    kind = "canary rotation" if verification.move.canary else "rotation"
-    subject = f"The {kind} of NodeClaim {verification.move.claim} is being verified."
+    kind = "canary rotation" if verification.record.canary else "rotation"
+    subject = f"The {kind} of NodeClaim {verification.record.claim} is being verified."
     if verification.soaking:
         rest = roughly(verification.until - now)
         return (
@@ -456,7 +456,7 @@ def _describe_verification(verification: PendingVerification, now: datetime) -> 
     left = verification.recovered_by - now
     limit = f"ends in {roughly(left)}" if left else "has passed"
     awaited = name_workloads(verification.awaited)
-    timeout = "time for a slow start" if verification.move.startups else "recoveryTimeout"
+    timeout = "time for a slow start" if verification.record.startups else "recoveryTimeout"
     return f"{subject} noderotation is waiting for {awaited} to recover. The {timeout} {limit}."
 
 

@@ -12,7 +12,14 @@ from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.moves import Return, Returns
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Watch, Workload
+from hooks.rotation.model.records import (
+    DriftProbe,
+    FailedRotations,
+    Revision,
+    VerificationRecord,
+    Watch,
+    Workload,
+)
 from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cluster.interference import annotations_of, forbidding, moving
@@ -23,7 +30,7 @@ from tests.cluster.things import POOLS, ours, pool
 POOL = f"{POOLS}/api"
 POLICIES = "/apis/noderotation.io/v1alpha1/rotationpolicies"
 THEN = datetime(2026, 11, 29, 21, tzinfo=UTC)
-MOVE = Move(
+MOVE = VerificationRecord(
     "api-1",
     THEN,
     (Workload("shop", "Deployment", "web", 3),),
@@ -31,10 +38,10 @@ MOVE = Move(
     new=Revision("ami-bad"),
 )
 LANE_2, LANE_3 = (lane_key(lane, names.VERIFYING) for lane in (2, 3))
-FAILED = {names.VERIFICATION_FAILED: to_annotation(Failures(1, THEN, MOVE))}
-WATCHED = {names.LAST_VERIFIED: to_annotation(Move("api-0", THEN))}
+FAILED = {names.VERIFICATION_FAILED: to_annotation(FailedRotations(1, THEN, MOVE))}
+WATCHED = {names.LAST_VERIFIED: to_annotation(VerificationRecord("api-0", THEN))}
 PENDING = {LANE_2: to_annotation(replace(MOVE, claim="api-2"))}
-COOLING_DOWN = {LANE_3: to_annotation(Move("api-3", THEN))}
+COOLING_DOWN = {LANE_3: to_annotation(VerificationRecord("api-3", THEN))}
 PROBING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN))}
 LOOPING = {names.DRIFT_PROBE: to_annotation(DriftProbe("api-4", THEN, looping="api-5"))}
 RETURNED = {names.RETURNS: to_annotation(Returns((Return("api-6", "n6", THEN, cause="It hung."),)))}
@@ -94,7 +101,7 @@ def test_a_halt_is_explained_and_removed_with_the_pending_verifications(
 
 
 def test_failing_moved_pods_are_forgotten(server: StandIn, run: Run) -> None:
-    watch = Watch((Move("api-0", THEN),), failing=("api-0",))
+    watch = Watch((VerificationRecord("api-0", THEN),), failing=("api-0",))
     annotations_of(server, POOL)[names.WATCHED] = to_annotation(watch)
     assert run("resume", "api").stdout.splitlines()[:2] == [
         "NodePool api: Pods that were moved from NodeClaim api-0 were failing.",

@@ -22,7 +22,7 @@ from forecast.model.simulated_node import Assumptions
 from hooks.cluster.admin import AdminClient
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.placeholder import placeholder_name_for
@@ -112,7 +112,9 @@ def rotation(name: str, chance: Random) -> tuple[Object, Object]:
         for ns in ("shop", "lab")
         for kind in ("Deployment", "StatefulSet")
     )
-    move = Move("gone", NOW - timedelta(minutes=9), moved, successor=claim, completed=NOW)
+    move = VerificationRecord(
+        "gone", NOW - timedelta(minutes=9), moved, successor=claim, completed=NOW
+    )
     return chance.choice(
         [
             (ours(verifying=to_annotation(move), last_rotation_at=at("-1h")), {}),

@@ -10,7 +10,7 @@ import pytest
 
 from hooks.protocol.core import parse_pod
 from hooks.rotation.health.versions import version_hashes
-from hooks.rotation.model.records import Broken, Move, Unrecovered, Watch
+from hooks.rotation.model.records import Broken, Unrecovered, VerificationRecord, Watch
 from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import (
     NO_DRIFT,
@@ -190,7 +190,7 @@ def test_moved_workloads_that_fail_postpone_the_next_rotation(
         victim["metadata"]["creationTimestamp"] = started.isoformat()
         victim["status"]["phase"] = "Pending"
     versions = version_hashes(map(parse_pod, victims))
-    watch = Watch((Move("z", started, versions=versions, hosts=("new",)),))
+    watch = Watch((VerificationRecord("z", started, versions=versions, hosts=("new",)),))
     unrecovered = Unrecovered((Broken(WEB, "z", started, suspect=suspect),))
     marks = ours(watched=to_annotation(watch), unrecovered=to_annotation(unrecovered))
 

@@ -8,7 +8,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.core import parse_pod_leniently
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from tests.forecast.dumps import (
@@ -43,7 +43,9 @@ ON_A = pod("web", "a")
 COOLING = ours(last_rotation_at=at("-40s"), last_workloads=HASH)
 SURGING = node("z", "40h", marks=ours(state="pending", started_at=at("-2m")))
 DRAINING = ours(active_rotation="z", active_rotation_state="draining")
-CANARY = ours(active_rotation="z", moving=to_annotation(Move("z", NOW, (WEB,), canary=True)))
+CANARY = ours(
+    active_rotation="z", moving=to_annotation(VerificationRecord("z", NOW, (WEB,), canary=True))
+)
 
 
 def draining(since: str, of: str = "api") -> Object:
@@ -168,7 +170,7 @@ def test_of_two_pools_whose_windows_open_together_the_earlier_deadline_starts() 
 
 
 def test_pods_that_wait_for_a_starting_node_recover_when_it_is_ready() -> None:
-    move = Move("z", NOW - 2 * MINUTE, (WEB,), surge=False, completed=NOW - MINUTE)
+    move = VerificationRecord("z", NOW - 2 * MINUTE, (WEB,), surge=False, completed=NOW - MINUTE)
     marks = COOLING | {names.VERIFYING: to_annotation(move)}
     recreate = policy(OPEN, strategy="Recreate", surge={"cooldownAfter": "1m"})
     world = (recreate, pool(marks=marks), A, ON_A, node("new", "335h59m", ready=False))

@@ -20,7 +20,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, InvalidPolicy, Policy, Window
-from hooks.rotation.model.records import Failures, Move, Revision
+from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
 from hooks.rotation.model.selectors import Selector
 from noderotation.output.rollout import Answer
 from noderotation.output.rollout_json import as_json
@@ -113,7 +113,11 @@ def test_by_when(seen: Observation, asked: str, end: str, obstacles: int) -> Non
             "will not be replaced: a, b",
         ),
         (
-            _pool(failures=Failures(1, NOW, Move("z", NOW, new=Revision("ami-bad")))),
+            _pool(
+                failures=FailedRotations(
+                    1, NOW, VerificationRecord("z", NOW, new=Revision("ami-bad"))
+                )
+            ),
             "The new image is ami-bad",
         ),
         (_pool(expire_after=DAY), "Raise expireAfter"),

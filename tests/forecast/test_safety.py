@@ -11,7 +11,13 @@ import pytest
 from hooks import names
 from hooks.protocol.core import parse_pod_leniently
 from hooks.rotation.health.versions import version_hash
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.model.records import (
+    DriftProbe,
+    FailedRotations,
+    Revision,
+    VerificationRecord,
+    Workload,
+)
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from tests.forecast.dumps import (
@@ -231,10 +237,10 @@ def test_the_status_lists_each_skipped_node_with_its_reason_and_last_chance() ->
 
 # --- Halts ---
 
-FAILURE = Failures(
+FAILURE = FailedRotations(
     1,
     NOW - MINUTE,
-    Move("z", NOW - 30 * MINUTE, (WEB,), GOOD, BAD),
+    VerificationRecord("z", NOW - 30 * MINUTE, (WEB,), GOOD, BAD),
     deadline=NOW + 44 * 60 * MINUTE,
 )
 HALTED = pool(marks=ours(verification_failed=to_annotation(FAILURE)))
@@ -339,7 +345,9 @@ def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -
 
 
 def verifying(**fields: Any) -> Object:
-    move = Move("z", NOW - 20 * MINUTE, (WEB,), GOOD, BAD, completed=NOW - 3 * MINUTE, **fields)
+    move = VerificationRecord(
+        "z", NOW - 20 * MINUTE, (WEB,), GOOD, BAD, completed=NOW - 3 * MINUTE, **fields
+    )
     return pool(marks=ours(verifying=to_annotation(move), last_rotation_at=at("-3m")))
 
 
@@ -388,7 +396,7 @@ def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
 
 
 def test_a_canary_in_progress_is_shown_and_blocks_the_other_lanes() -> None:
-    move = Move("a", NOW - 2 * MINUTE, (WEB,), canary=True)
+    move = VerificationRecord("a", NOW - 2 * MINUTE, (WEB,), canary=True)
     surging = pool(marks=ours(active_rotation="a", moving=to_annotation(move)))
     old = node("a", "44h", marks=ours(state="pending", started_at=at("-2m")))
     world = (two_lanes(), surging, old, node("b", "45h"), pod("web", "a"))

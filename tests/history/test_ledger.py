@@ -29,7 +29,13 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy, Window
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, Failures, Move, Unrecovered, Workload
+from hooks.rotation.model.records import (
+    Broken,
+    FailedRotations,
+    Unrecovered,
+    VerificationRecord,
+    Workload,
+)
 from hooks.rotation.model.selectors import Selector
 from hooks.sync.history import HistoryWriter
 from tests.support.lanes import with_lane
@@ -286,7 +292,7 @@ def test_a_backlog_of_syncs_keeps_few_copies_of_the_unchanged_nodeclaims() -> No
 
 
 def test_a_stale_request_neither_ends_a_halt_nor_repeats_it() -> None:
-    halted = replace(POOL, failures=Failures(1, at(5), Move("api-z", at(0))))
+    halted = replace(POOL, failures=FailedRotations(1, at(5), VerificationRecord("api-z", at(0))))
     ledger = Ledger("api", at(0))
     ledger.observe(seen(10, pool=halted), ())
     store(ledger)

@@ -14,7 +14,7 @@ from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, PER_LANE_KEYS, Lane,
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Taint
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.selectors import Requirement
 
 Json = dict[str, Any]
@@ -267,7 +267,7 @@ def test_a_whole_pool() -> None:
                 abort="api-1",
                 refused="api-1",
                 last_rotation_at=AT,
-                moving=Move("api-1", AT),
+                to_verify=VerificationRecord("api-1", AT),
                 last_chance="api-1",
                 for_drift="api-1",
                 has_primary=True,

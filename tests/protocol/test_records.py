@@ -15,7 +15,13 @@ from hooks.protocol.records import parse_record
 from hooks.rotation.model.lane import MAX_LANES, lane_key
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.records import DriftProbe, Failures, Move, Revision, Workload
+from hooks.rotation.model.records import (
+    DriftProbe,
+    FailedRotations,
+    Revision,
+    VerificationRecord,
+    Workload,
+)
 from hooks.rotation.state.records import to_annotation
 
 AT = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
@@ -24,14 +30,15 @@ SMALLEST = '{"claim":"api-1","started":"2026-11-29T20:00:00Z"}'
 FAILED_ONCE = f'{{"count":1,"at":"2026-11-29T20:00:00Z","move":{SMALLEST}}}'
 
 # A later release must still read these texts. Add a text for a new format, and do not change one.
-STORED: dict[str, Move | Failures | DriftProbe] = {
-    SMALLEST: Move("api-1", AT),
+STORED: dict[str, VerificationRecord | FailedRotations | DriftProbe] = {
+    SMALLEST: VerificationRecord("api-1", AT),
     '{"claim":"api-1","started":"2026-11-29T20:00:00Z","workloads":['
     '["shop","Deployment","web",3],["shop","StatefulSet","queue",2,1],'
     '["shop","Cluster","db",3,0,[["cnpg.io/cluster","db"]]],["shop","Rollout","bare",1,0,[]],'
     '["ci","Job","build",1,0,null,true]],'
     '"old":["ami-1","11","21"],"new":["ami-2"],"successor":"node-2","template":"11","surge":false,'
-    '"canary":true,"completed":"2026-11-29T20:01:00Z","recovered":"2026-11-29T20:02:00Z"}': Move(
+    '"canary":true,'
+    '"completed":"2026-11-29T20:01:00Z","recovered":"2026-11-29T20:02:00Z"}': VerificationRecord(
         claim="api-1",
         started=AT,
         workloads=(
@@ -51,18 +58,18 @@ STORED: dict[str, Move | Failures | DriftProbe] = {
         recovered=AT + 2 * MINUTE,
     ),
     # A successor whose revision is empty differs from a successor that is unknown.
-    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","new":[]}': Move(
+    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","new":[]}': VerificationRecord(
         "api-1", AT, new=Revision()
     ),
-    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","relapsed":true,"drifted":true}': Move(
+    '{"claim":"api-1","started":"2026-11-29T20:00:00Z","relapsed":true,"drifted":true}': VerificationRecord(
         "api-1", AT, relapsed=True, drifted=True
     ),
-    FAILED_ONCE: Failures(1, AT, Move("api-1", AT)),
+    FAILED_ONCE: FailedRotations(1, AT, VerificationRecord("api-1", AT)),
     f'{{"count":2,"at":"2026-11-29T20:01:00Z","move":{SMALLEST},"node_failed":true,'
-    '"instance_type":"m7i.large","deadline":"2026-11-29T20:02:00Z"}': Failures(
+    '"instance_type":"m7i.large","deadline":"2026-11-29T20:02:00Z"}': FailedRotations(
         count=2,
         at=AT + MINUTE,
-        move=Move("api-1", AT),
+        move=VerificationRecord("api-1", AT),
         node_failed=True,
         instance_type="m7i.large",
         deadline=AT + 2 * MINUTE,
@@ -82,7 +89,7 @@ def test_each_stored_format_is_read_and_written(text: str, record: Any) -> None:
 
 
 def test_a_missing_annotation_is_not_invalid() -> None:
-    assert parse_record(Move, None) is None
+    assert parse_record(VerificationRecord, None) is None
 
 
 def move_with(**members: object) -> str:
@@ -90,10 +97,12 @@ def move_with(**members: object) -> str:
 
 
 def test_members_of_a_later_release_are_ignored() -> None:
-    assert parse_record(Move, move_with(future={"a": 1})) == Move("api-1", AT)
+    assert parse_record(VerificationRecord, move_with(future={"a": 1})) == VerificationRecord(
+        "api-1", AT
+    )
 
 
-@pytest.mark.parametrize("kind", [Move, Failures, DriftProbe])
+@pytest.mark.parametrize("kind", [VerificationRecord, FailedRotations, DriftProbe])
 @pytest.mark.parametrize(
     "text", ["", " ", "null", "true", "1", "[]", "{}", '"api-1"', SMALLEST[:-1], "[" * 500]
 )
@@ -126,9 +135,9 @@ def test_text_that_is_no_record_is_invalid(kind: Any, text: str) -> None:
 )
 def test_an_invalid_member_makes_the_whole_record_invalid(members: dict[str, object]) -> None:
     move = move_with(**members)
-    assert parse_record(Move, move) == Malformed(move)
+    assert parse_record(VerificationRecord, move) == Malformed(move)
     failures = FAILED_ONCE.replace(SMALLEST, move)
-    assert parse_record(Failures, failures) == Malformed(failures)
+    assert parse_record(FailedRotations, failures) == Malformed(failures)
 
 
 def pool_with(annotations: dict[str, str]) -> Pool:
@@ -146,9 +155,12 @@ def test_the_records_of_a_node_pool_are_read_in_every_lane() -> None:
         }
     )
     first, second = pool.lanes
-    assert (first.verifying, second.verifying) == (Move("api-1", AT), Move("api-2", AT))
-    assert pool.last_verified == Move("api-3", AT)
-    assert pool.failures == pool.failures == Failures(1, AT, Move("api-1", AT))
+    assert (first.verifying, second.verifying) == (
+        VerificationRecord("api-1", AT),
+        VerificationRecord("api-2", AT),
+    )
+    assert pool.last_verified == VerificationRecord("api-3", AT)
+    assert pool.failures == pool.failures == FailedRotations(1, AT, VerificationRecord("api-1", AT))
     assert pool.drift_probe == DriftProbe("api-4", AT)
     assert pool.invalid_records == ()
 
@@ -170,7 +182,7 @@ def test_an_invalid_record_is_reported_and_does_not_count_as_missing(key: str) -
 @pytest.mark.parametrize("text", ["{", move_with(claim="another")])
 def test_a_moving_record_that_is_invalid_or_of_another_claim_is_only_cleared(text: str) -> None:
     pool = pool_with({names.ACTIVE_ROTATION: "api-1", names.MOVING: text})
-    assert (pool.lanes[0].moving, pool.invalid_records) == (None, ())
+    assert (pool.lanes[0].to_verify, pool.invalid_records) == (None, ())
     assert names.MOVING in pool.lanes[0].leftovers
 
 
@@ -210,8 +222,8 @@ class RandomRecords:
             finite=self.flag(),
         )
 
-    def move(self) -> Move:
-        return Move(
+    def move(self) -> VerificationRecord:
+        return VerificationRecord(
             claim=self.text(),
             started=self.time(),
             workloads=tuple(self.workload() for _ in range(self._random.randrange(4))),
@@ -227,8 +239,8 @@ class RandomRecords:
             drifted=self.flag(),
         )
 
-    def failures(self) -> Failures:
-        return Failures(
+    def failures(self) -> FailedRotations:
+        return FailedRotations(
             count=self.number() + 1,
             at=self.time(),
             move=self.move(),
@@ -246,6 +258,6 @@ def test_every_record_that_is_written_is_read_back_unchanged(seed: int) -> None:
     records = RandomRecords(seed)
     for _ in range(100):
         move, failures, probe = records.move(), records.failures(), records.probe()
-        assert parse_record(Move, to_annotation(move)) == move
-        assert parse_record(Failures, to_annotation(failures)) == failures
+        assert parse_record(VerificationRecord, to_annotation(move)) == move
+        assert parse_record(FailedRotations, to_annotation(failures)) == failures
         assert parse_record(DriftProbe, to_annotation(probe)) == probe

@@ -30,8 +30,9 @@ from hooks.rotation.move.progress import Progress
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import finish, halt, move, placeholder, returns, setbacks, waiting
-from hooks.rotation.steps.verify import context as verify
+from hooks.rotation.steps import blocked_drain, finish, move, placeholder
+from hooks.rotation.upkeep import halt, returns, setbacks
+from hooks.rotation.upkeep.verify import context as verify
 from tests.search import passes
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -184,7 +185,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "S5: two nodes of one workload": (
         "a drain only waits",
-        ((waiting, "workloads_on", lambda *_: frozenset({"00000000"})),),
+        ((blocked_drain, "workloads_on", lambda *_: frozenset({"00000000"})),),
     ),
     "jobs: drained a Job": ("a Job is running", ((hazards, "awaited_pods", _no_hazards),)),
     "jobs: Karpenter may consolidate": (

@@ -88,7 +88,7 @@ MUTANTS = (
                 "pass",
             ),
             Substitution(
-                "hooks/rotation/steps/verify/lanes.py",
+                "hooks/rotation/upkeep/verify/lanes.py",
                 "review = _verify_at_once(view, policy)",
                 "review = Review()",
             ),
@@ -113,7 +113,7 @@ MUTANTS = (
         "cordoned_first",
         (
             Substitution(
-                "hooks/rotation/steps/wait.py",
+                "hooks/rotation/steps/surge.py",
                 "protect(rotation, node, cordon=True)",
                 "protect(rotation, node)",
             ),

@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from hooks.rotation.model.moves import Return
-from hooks.rotation.model.records import Failures, Move, Revision, Workload
+from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 
-HALT = Failures(
+HALT = FailedRotations(
     count=1,
     at=datetime(2026, 11, 29, 19, 30, tzinfo=UTC),
-    move=Move(
+    move=VerificationRecord(
         claim="api-x7k2p",
         started=datetime(2026, 11, 29, 19, tzinfo=UTC),
         workloads=(

@@ -20,17 +20,17 @@ from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 
 
-def plan_move(
+def plan_verification(
     obs: Observation,
     reader: Reader,
     policy: Policy,
     claim: Claim,
     mode: Mode,
     successor: Claim | None = None,
-) -> Move | None:
+) -> VerificationRecord | None:
     """Return the workloads that a drain of the NodeClaim's Node would move, or None if there are none.
 
     Without ``successor``, the record assumes the revision that the NodePool's next node is expected to have.
@@ -45,7 +45,7 @@ def plan_move(
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)
     started = claim.started_at if successor is not None else None
-    return Move(
+    return VerificationRecord(
         claim=claim.name,
         started=(started if isinstance(started, datetime) else obs.now).replace(microsecond=0),
         workloads=workloads,
@@ -65,8 +65,8 @@ def plan_move(
 
 def running_canary(others: Iterable[Lane]) -> str | None:
     """Return the old NodeClaim's name if another lane rotates or verifies a canary, and otherwise None."""
-    moves = (move for lane in others for move in (lane.moving, lane.verifying))
-    return next((move.claim for move in moves if move is not None and move.canary), None)
+    records = (record for lane in others for record in (lane.to_verify, lane.verifying))
+    return next((record.claim for record in records if record is not None and record.canary), None)
 
 
 def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
@@ -75,24 +75,24 @@ def canary_ahead(reader: Reader, pool: Pool, own: Lane) -> str | None:
     Every lane waits for a canary. A canary in turn waits for Pods that other lanes have moved, because those
     Pods may have landed on the unproven revision too.
     """
-    canary = own.moving if own.moving is not None and own.moving.canary else None
+    canary = own.to_verify if own.to_verify is not None and own.to_verify.canary else None
     is_decided_canary = canary is not None and own.delete_decided
     # A forceful fallback has no time to wait for a rotation that is no canary.
     is_surging_canary = canary is not None and canary.surge
     for lane in pool.other_lanes(own):
-        move = lane.verifying
-        if move is not None and (move.canary or (is_surging_canary and move.pending)):
-            return move.claim
-        if lane.moving is None or not (lane.moving.canary and lane.delete_decided):
+        record = lane.verifying
+        if record is not None and (record.canary or (is_surging_canary and record.pending)):
+            return record.claim
+        if lane.to_verify is None or not (lane.to_verify.canary and lane.delete_decided):
             continue
         # Two lanes can decide in the same sync. The lower lane then goes first, unless the other lane's
         # delete may have happened already.
         if (
             not is_decided_canary
             or lane.number < own.number
-            or _is_taken(reader, lane.moving.claim)
+            or _is_taken(reader, lane.to_verify.claim)
         ):
-            return lane.moving.claim
+            return lane.to_verify.claim
     return None
 
 

@@ -13,11 +13,11 @@ from types import MappingProxyType
 from typing import Self
 
 from hooks.lazy import lazy
-from hooks.rotation.checks.canary import plan_move
+from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
-from hooks.rotation.health.moved_pods import Failure
+from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
@@ -28,7 +28,7 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead, ahead_of
 from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.due import is_due_without_drift
@@ -340,7 +340,7 @@ class Candidate:
         own = self.situation
         return blocker_of_any_drain(own.policy, self.reader, own.pool, own.now)
 
-    def failing_moved_pods(self) -> list[Failure]:
+    def failing_moved_pods(self) -> list[FailingPod]:
         """Return the Pods that earlier rotations moved, and that fail on their new nodes."""
         own = self.situation
         return failures_under(own.policy, self.reader, own.pool, own.now)
@@ -355,10 +355,10 @@ class Candidate:
         waiting = [lane for lane in self.situation.other_lanes if lane.is_waiting]
         # A forced drain shows only at its end whether the new nodes work, and cannot be undone.
         repeats_a_risk = (
-            any(lane.moving is not None and lane.moving.tests_revision for lane in waiting)
+            any(lane.to_verify is not None and lane.to_verify.tests_revision for lane in waiting)
             and not all(each.reason.traits.evictable for each in hazards)
-            and self.move is not None
-            and self.move.canary
+            and self.to_verify is not None
+            and self.to_verify.canary
         )
         if repeats_a_risk or len(waiting) >= MAX_WAITING:
             return False
@@ -377,10 +377,12 @@ class Candidate:
         )
 
     @lazy
-    def move(self) -> Move | None:
+    def to_verify(self) -> VerificationRecord | None:
         """The record of the workloads that the rotation would move, or None if there are none to verify."""
-        return self._plan_move()
+        return self._plan_verification()
 
-    def _plan_move(self) -> Move | None:
+    def _plan_verification(self) -> VerificationRecord | None:
         situation = self.situation
-        return plan_move(situation.obs, self.reader, situation.policy, self.claim, self.mode)
+        return plan_verification(
+            situation.obs, self.reader, situation.policy, self.claim, self.mode
+        )

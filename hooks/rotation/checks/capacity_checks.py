@@ -68,7 +68,7 @@ def annotations_have_room(candidate: Candidate) -> StartBlocker | None:
     pool = candidate.situation.pool
     if not any(lane.anchor or lane.verifying for lane in candidate.situation.other_lanes):
         return None
-    record = "" if candidate.move is None else to_annotation(candidate.move)
+    record = "" if candidate.to_verify is None else to_annotation(candidate.to_verify)
     needed = len(record) + len(",".join(candidate.workloads))
     if pool.annotation_bytes + needed <= MAX_ANNOTATION_BYTES:
         return None

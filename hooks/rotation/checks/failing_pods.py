@@ -1,6 +1,6 @@
 """Decides whether the Pods that earlier rotations moved allow another node to be drained.
 
-:mod:`hooks.rotation.health.moved_pods` finds the Pods that fail, and :mod:`hooks.rotation.steps.watch` halts
+:mod:`hooks.rotation.health.moved_pods` finds the Pods that fail, and :mod:`hooks.rotation.upkeep.watch` halts
 the NodePool.
 """
 
@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.hazards import health_unknown
-from hooks.rotation.health.moved_pods import Failure, find_failures
+from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.health.recovery import quote_pod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped, format_timestamp
@@ -19,7 +19,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.state.halt import halt_of
 
 _REST_OF_THE_WINDOW: Final = timedelta(hours=12)
@@ -27,7 +27,7 @@ _REST_OF_THE_WINDOW: Final = timedelta(hours=12)
 _LONGEST_OBSERVATION: Final = timedelta(hours=1)
 
 
-def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[Failure]:
+def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[FailingPod]:
     """Return the failing Pods for which the policy can postpone a drain."""
     # During a halt, only the trial is rotated, and its purpose is to repair such Pods.
     if not policy.safety.enforce or halt_of(pool, policy) is not None:
@@ -67,7 +67,7 @@ def describe_read_error(error: ReadError) -> str:
 
 
 def blocker_while_there_is_time(
-    failures: Sequence[Failure], pool: Pool, running: Sequence[Move], now: datetime
+    failures: Sequence[FailingPod], pool: Pool, running: Sequence[VerificationRecord], now: datetime
 ) -> StartBlocker | None:
     """Return why a rotation should not start unless a node would otherwise expire, or None.
 
@@ -92,15 +92,15 @@ def blocker_while_there_is_time(
 
 
 def evidence_for_a_halt(
-    failures: Sequence[Failure], pool: Pool, safety: Safety, now: datetime
-) -> list[Failure]:
+    failures: Sequence[FailingPod], pool: Pool, safety: Safety, now: datetime
+) -> list[FailingPod]:
     """Return the failures that together show that the new nodes are faulty, or an empty list.
 
     That takes two workloads, or one workload on two nodes, from ``failureThreshold`` rotations.
     """
     # A rotation that is still in its lane gets its own verdict first.
     watched = {rotation.claim for rotation in pool.watch.rotations}
-    by_image: dict[str, list[Failure]] = {}
+    by_image: dict[str, list[FailingPod]] = {}
     for failure in failures:
         rotation = failure.rotation
         if failure.counts_at(now) and rotation.claim in watched:
@@ -116,7 +116,7 @@ def evidence_for_a_halt(
     return []
 
 
-def describe_moved_pod(failure: Failure) -> str:
+def describe_moved_pod(failure: FailingPod) -> str:
     """Return sentences that name a failing workload and its node, and that quote the cause."""
     cause = quote_pod(failure.pod) or f"Pod {failure.pod.key} is not Ready"
     return (
@@ -125,11 +125,11 @@ def describe_moved_pod(failure: Failure) -> str:
     )
 
 
-def _count_workloads(failures: Sequence[Failure]) -> int:
+def _count_workloads(failures: Sequence[FailingPod]) -> int:
     return len({failure.workload.identity for failure in failures})
 
 
-def _several_fail(failures: Sequence[Failure], until: datetime) -> StartBlocker:
+def _several_fail(failures: Sequence[FailingPod], until: datetime) -> StartBlocker:
     consequence = (
         f"At least {_count_workloads(failures)} moved workloads are failing for an unknown reason, so"
         " noderotation drains no further node for now"
@@ -137,6 +137,6 @@ def _several_fail(failures: Sequence[Failure], until: datetime) -> StartBlocker:
     return _blocker(failures[0], until, consequence)
 
 
-def _blocker(failure: Failure, until: datetime, consequence: str) -> StartBlocker:
+def _blocker(failure: FailingPod, until: datetime, consequence: str) -> StartBlocker:
     detail = f"{describe_moved_pod(failure)}. {consequence}"
     return StartBlocker(Reason.MOVED_PODS_FAILING, until, detail)

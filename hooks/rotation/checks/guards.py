@@ -110,10 +110,11 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
 
 def _verifies_own_attempt(lane: Lane) -> bool:
     """Return whether the lane verifies the attempt that it still records as being in progress."""
-    if lane.moving is None or lane.verifying is None:
+    if lane.to_verify is None or lane.verifying is None:
         return False
     return (
-        lane.verifying.claim == lane.moving.claim and lane.verifying.started == lane.moving.started
+        lane.verifying.claim == lane.to_verify.claim
+        and lane.verifying.started == lane.to_verify.started
     )
 
 

@@ -172,7 +172,7 @@ def moved_pods_are_healthy(candidate: Candidate) -> StartBlocker | None:
         return blocker
     situation = candidate.situation
     lanes = (lane for lane in situation.other_lanes if not lane.is_waiting)
-    running = [move for lane in lanes if (move := lane.moving or lane.pending_verification)]
+    running = [record for lane in lanes if (record := lane.to_verify or lane.pending_verification)]
     failures = candidate.failing_moved_pods()
     blocker = blocker_while_there_is_time(failures, situation.pool, running, situation.now)
     if blocker is None:

@@ -164,13 +164,13 @@ def cooldown_is_over(situation: PoolSituation) -> StartBlocker | None:
 
 def last_rotation_is_verified(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until the workloads that the lane's last rotation moved have recovered, else None."""
-    move = situation.lane.verifying
-    if move is None or not blocks_lane(move, situation.policy):
+    record = situation.lane.verifying
+    if record is None or not blocks_lane(record, situation.policy):
         return None
-    if isinstance(phase_of(move), Soaking):
-        return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(move.claim))
+    if isinstance(phase_of(record), Soaking):
+        return StartBlocker(Reason.AWAITING_CANARY, detail=canary_message(record.claim))
     detail = (
-        f"The next rotation waits until the workloads evicted from NodeClaim {move.claim} "
+        f"The next rotation waits until the workloads evicted from NodeClaim {record.claim} "
         "have recovered"
     )
     return StartBlocker(Reason.AWAITING_REPLACEMENT, detail=detail)

@@ -168,7 +168,7 @@ def _check_successor_node(
     if not write.policy.safety.enforce:
         return None
     # The decision to delete says whether the rotation is a canary. That depends on the successor's revision.
-    if lane.delete_decided and lane.moving is not None and lane.moving.successor != host.name:
+    if lane.delete_decided and lane.to_verify is not None and lane.to_verify.successor != host.name:
         return Objection(
             Reason.HOST_LEAVING,
             "The placeholder Pod, which reserves capacity for the old node's Pods, has moved "

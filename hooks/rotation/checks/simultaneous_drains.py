@@ -38,9 +38,9 @@ def _end_of_own_head_start(rotation: Running, now: datetime) -> datetime:
     claim = rotation.claim
     if isinstance(claim.move, MoveState):
         return min(claim.move.started, now) + SHORT_RESYNC_DELAY + HEAD_START
-    if claim.state is not ClaimState.DRAINING or rotation.lane.moving is None:
+    if claim.state is not ClaimState.DRAINING or rotation.lane.to_verify is None:
         return ALWAYS
-    if not any(map(_is_recreated_late, rotation.lane.moving.workloads)):
+    if not any(map(_is_recreated_late, rotation.lane.to_verify.workloads)):
         return ALWAYS
     # The request can show the state before it shows the deletion.
     return min(claim.deleting_since or now, now) + HEAD_START

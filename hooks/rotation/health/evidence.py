@@ -11,13 +11,13 @@ from hooks.rotation.health.recovery import (
     has_only_failed,
     missing_pods,
     moved_pods,
-    pods_after_move,
+    pods_after_drain,
 )
 from hooks.rotation.health.versions import has_same_version
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 
 _MAX_PODS_EXAMINED: Final = 20
 _MISSING_OBJECT: Final = re.compile(
@@ -45,38 +45,40 @@ def may_lack_its_registry(pod: Pod) -> bool:
     return bool(_REGISTRY_FAILURE.match(pod.problem) or _PULL_WITHOUT_CAUSE.match(pod.problem))
 
 
-def has_own_fault(pod: Pod, move: Move) -> bool:
+def has_own_fault(pod: Pod, record: VerificationRecord) -> bool:
     """Return whether a moved Pod that fails lacks an object, or runs another version than before."""
-    return lacks_an_object(pod) or not has_same_version(pod, move)
+    return lacks_an_object(pod) or not has_same_version(pod, record)
 
 
-def new_claims(claims: Sequence[Claim], move: Move) -> list[Claim]:
-    """Return the successor of ``move``, the NodeClaims that are like it, and those created since."""
-    successor = successor_claim(claims, move)
+def new_claims(claims: Sequence[Claim], record: VerificationRecord) -> list[Claim]:
+    """Return the successor of ``record``, the NodeClaims that are like it, and those created since."""
+    successor = successor_claim(claims, record)
     # Karpenter rewrites all hashes when their version changes, so the stored revision may be outdated.
-    revision = move.new if successor is None else successor.revision
+    revision = record.new if successor is None else successor.revision
     return [
         claim
         for claim in claims
         if claim is successor
-        or claim.created >= move.started
-        or (claim.revision == revision and not claim.drifted and move.changes_revision)
+        or claim.created >= record.started
+        or (claim.revision == revision and not claim.drifted and record.changes_revision)
     ]
 
 
-def successor_claim(claims: Iterable[Claim], move: Move) -> Claim | None:
+def successor_claim(claims: Iterable[Claim], record: VerificationRecord) -> Claim | None:
     """Return the NodeClaim of the rotation's successor, or None if it is unknown or gone."""
-    return next((c for c in claims if move.successor and c.node_name == move.successor), None)
+    return next((c for c in claims if record.successor and c.node_name == record.successor), None)
 
 
 def fails_on_new_node(
-    reader: Reader, claims: Sequence[Claim], move: Move, workload: Workload
+    reader: Reader, claims: Sequence[Claim], record: VerificationRecord, workload: Workload
 ) -> bool:
     """Return whether a moved Pod of the workload fails on a new node, and nothing clears that node."""
-    new = {move.successor, *(claim.node_name for claim in new_claims(claims, move))} - {""}
-    pods = pods_after_move(reader, move, workload)
-    failing = [p for p in moved_pods(reader, move, workload) if not p.ready and p.node_name in new]
-    like_the_old_node = {claim.node_name for claim in claims if claim.revision == move.old}
+    new = {record.successor, *(claim.node_name for claim in new_claims(claims, record))} - {""}
+    pods = pods_after_drain(reader, record, workload)
+    failing = [
+        p for p in moved_pods(reader, record, workload) if not p.ready and p.node_name in new
+    ]
+    like_the_old_node = {claim.node_name for claim in claims if claim.revision == record.old}
 
     def is_known_to_work(node: str) -> bool:
         # A node from an earlier edit of the template can have the same fault as the new ones.
@@ -84,8 +86,8 @@ def fails_on_new_node(
             node in like_the_old_node or bool(ready_pods_to_move(reader.pods_on(node)))
         )
 
-    return (workload.finite and has_only_failed(reader, move, workload)) or any(
-        not has_own_fault(pod, move)
+    return (workload.finite and has_only_failed(reader, record, workload)) or any(
+        not has_own_fault(pod, record)
         and not _would_start_nowhere(reader, pod, workload)
         and not version_fails_on_old_node(pod, pods, is_known_to_work)
         for pod in failing[:_MAX_PODS_EXAMINED]
@@ -93,25 +95,29 @@ def fails_on_new_node(
 
 
 def lags_during_drain(
-    reader: Reader, claims: Sequence[Claim], move: Move, workload: Workload
+    reader: Reader, claims: Sequence[Claim], record: VerificationRecord, workload: Workload
 ) -> bool:
     """Return whether the workload lacks Ready Pods, or has a new Pod that is not Ready on a canary's node."""
     # The graceful drain keeps the old Pod Ready while its replacement fails.
     was_steady = not (workload.unready or workload.finite)
-    return bool(missing_pods(reader, workload, move.started)) or (
-        move.canary and was_steady and fails_on_new_node(reader, claims, move, workload)
+    return bool(missing_pods(reader, workload, record.started)) or (
+        record.canary and was_steady and fails_on_new_node(reader, claims, record, workload)
     )
 
 
-def recovered_only_elsewhere(reader: Reader, move: Move, workload: Workload) -> bool:
+def recovered_only_elsewhere(
+    reader: Reader, record: VerificationRecord, workload: Workload
+) -> bool:
     """Return whether a new Pod of the workload is Ready, although no workload is Ready on the successor."""
-    has_ready_pod = any(pod.ready for pod in moved_pods(reader, move, workload))
-    return has_ready_pod and not ready_pods_to_move(reader.pods_on(move.successor))
+    has_ready_pod = any(pod.ready for pod in moved_pods(reader, record, workload))
+    return has_ready_pod and not ready_pods_to_move(reader.pods_on(record.successor))
 
 
-def got_no_node(reader: Reader, move: Move, workload: Workload) -> bool:
+def got_no_node(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether a rotation without a successor has left a Pod of the workload unscheduled."""
-    return not move.surge and any(not pod.node_name for pod in moved_pods(reader, move, workload))
+    return not record.surge and any(
+        not pod.node_name for pod in moved_pods(reader, record, workload)
+    )
 
 
 def version_fails_on_old_node(

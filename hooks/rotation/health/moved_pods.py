@@ -22,7 +22,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _OLDEST: Final = 2
@@ -36,12 +36,12 @@ _FIRST_REPORT: Final = timedelta(seconds=10)
 
 
 @dataclass(frozen=True, slots=True)
-class Failure:
+class FailingPod:
     """A moved Pod that fails or restarts on its new node, and has no known fault of its own."""
 
     pod: Pod
     workload: Workload
-    rotation: Move
+    rotation: VerificationRecord
     """The rotation that moved Pods to the Pod's node."""
     lasting_from: datetime
     """From when the failure is more than a slow or bumpy start, or a single crash."""
@@ -59,18 +59,18 @@ class Failure:
         return self.blames_node and self.lasting_from <= now
 
 
-def first_and_last(rotations: Sequence[Move]) -> list[Move]:
+def first_and_last(rotations: Sequence[VerificationRecord]) -> list[VerificationRecord]:
     """Return the few rotations that are worth watching. ``rotations`` are sorted by their start."""
     return [*rotations[:_OLDEST], *rotations[_OLDEST:][-_LATEST:]]
 
 
-def steady_pods(move: Move, pods: Sequence[Pod]) -> list[Pod]:
+def steady_pods(record: VerificationRecord, pods: Sequence[Pod]) -> list[Pod]:
     """Return the Pods whose workloads were healthy before the rotation, and still have the same version."""
     # Some workloads always have Pods that are not Ready, such as standby replicas or Jobs that start. One
     # hung Pod among many does not make a workload one of those.
     steady = {
         each.identity
-        for each in move.workloads
+        for each in record.workloads
         if not each.finite and each.unready * _READY_PER_UNREADY <= each.ready
     }
     return [
@@ -78,16 +78,16 @@ def steady_pods(move: Move, pods: Sequence[Pod]) -> list[Pod]:
         for pod in pods
         if (workload := workload_of(pod)) is not None
         and workload.identity in steady
-        and has_same_version(pod, move)
+        and has_same_version(pod, record)
     ]
 
 
-def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> list[Failure]:
+def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> list[FailingPod]:
     """Return the failing Pods of the watched rotations, and of the rotations that are not verified yet."""
     rotations = [*pool.watch.rotations, *_unverified_rotations(reader, pool)]
     # A workload that already fails on one new node is not steady any more when its next Pod is moved.
     versions = {version for rotation in rotations for version in rotation.versions.split(",")}
-    by_node: dict[str, Move] = {}
+    by_node: dict[str, VerificationRecord] = {}
     for rotation in rotations:
         for node in rotation.hosts:
             by_node.setdefault(node, rotation)
@@ -100,18 +100,22 @@ def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> 
     return failures
 
 
-def _unverified_rotations(reader: Reader, pool: Pool) -> Iterator[Move]:
+def _unverified_rotations(reader: Reader, pool: Pool) -> Iterator[VerificationRecord]:
     """Yield the lanes' drains and verifications in the form of watched rotations."""
-    draining = (lane.moving for lane in pool.active_lanes if lane.delete_decided)
+    draining = (lane.to_verify for lane in pool.active_lanes if lane.delete_decided)
     verifying = (lane.pending_verification for lane in pool.lanes)
-    moves = [move for move in (*draining, *verifying) if move is not None and move.successor]
-    for move in first_and_last(sorted(moves, key=lambda move: (move.started, move.claim))):
-        versions = version_hashes(steady_pods(move, reader.pods_on(move.successor)))
-        yield replace(move, versions=versions, hosts=(move.successor,))
+    records = [
+        record for record in (*draining, *verifying) if record is not None and record.successor
+    ]
+    for record in first_and_last(
+        sorted(records, key=lambda record: (record.started, record.claim))
+    ):
+        versions = version_hashes(steady_pods(record, reader.pods_on(record.successor)))
+        yield replace(record, versions=versions, hosts=(record.successor,))
 
 
-def _one_for_each_workload(failures: Iterator[Failure]) -> list[Failure]:
-    found: dict[str, Failure] = {}
+def _one_for_each_workload(failures: Iterator[FailingPod]) -> list[FailingPod]:
+    found: dict[str, FailingPod] = {}
     for failure in failures:
         found.setdefault(failure.workload.title, failure)
         if len(found) == _MAX_FAILURES_PER_NODE:
@@ -122,11 +126,11 @@ def _one_for_each_workload(failures: Iterator[Failure]) -> list[Failure]:
 def _failures_on(
     reader: Reader,
     node: str,
-    rotation: Move,
+    rotation: VerificationRecord,
     versions: Container[str],
     safety: Safety,
     now: datetime,
-) -> Iterator[Failure]:
+) -> Iterator[FailingPod]:
     pods = sorted(reschedulable_pods(reader.pods_on(node)), key=lambda pod: pod.key)
     runs_workloads = any(not is_restarting(pod, now) for pod in ready_pods_to_move(pods))
     for pod in (pod for pod in pods if is_failing(pod, now)):
@@ -146,17 +150,17 @@ def _failures_on(
         if _fails_on_old_node_too(reader, pod, workload, rotation, now):
             continue
         blames_node = _blames_node(pod, rotation, runs_workloads=runs_workloads)
-        yield Failure(pod, workload, rotation, lasting_from, blames_node)
+        yield FailingPod(pod, workload, rotation, lasting_from, blames_node)
 
 
 def _loss_on(
     reader: Reader,
     node: str,
-    rotation: Move,
+    rotation: VerificationRecord,
     versions: Container[str],
     safety: Safety,
     now: datetime,
-) -> list[Failure]:
+) -> list[FailingPod]:
     """Return one failure if the kubelet has recently evicted a moved Pod, or has died with one on it.
 
     Such a Pod is replaced instead of restarted. Any node can be lost, so all its Pods count as one.
@@ -172,7 +176,7 @@ def _loss_on(
         # A Pod that fails while it shuts down has only been deleted.
         if now - since < _LOSS_COUNTS_FOR and _has_failed_before_deletion(pod, since):
             lasting_from = add_clamped(since, time_to_recover(rotation, safety, workload))
-            return [Failure(pod, workload, rotation, lasting_from, rotation.changes_revision)]
+            return [FailingPod(pod, workload, rotation, lasting_from, rotation.changes_revision)]
     return []
 
 
@@ -207,7 +211,7 @@ def _failing_since(pod: Pod, now: datetime) -> datetime:
     return next((at for at in times if isinstance(at, datetime)), now)
 
 
-def _blames_node(pod: Pod, rotation: Move, *, runs_workloads: bool) -> bool:
+def _blames_node(pod: Pod, rotation: VerificationRecord, *, runs_workloads: bool) -> bool:
     if may_lack_its_registry(pod):
         return False
     if not runs_workloads:
@@ -220,7 +224,7 @@ def _blames_node(pod: Pod, rotation: Move, *, runs_workloads: bool) -> bool:
 
 
 def _fails_on_old_node_too(
-    reader: Reader, pod: Pod, workload: Workload, rotation: Move, now: datetime
+    reader: Reader, pod: Pod, workload: Workload, rotation: VerificationRecord, now: datetime
 ) -> bool:
     """Return whether another Pod of the workload fails on a node that lacks what is being rolled out."""
     if not rotation.changes_revision:
@@ -235,7 +239,7 @@ def _fails_on_old_node_too(
     return any(_is_old_node(reader, name, rotation) for name in nodes[:_MAX_SIBLINGS])
 
 
-def _fails_like(other: Pod, pod: Pod, rotation: Move, now: datetime) -> bool:
+def _fails_like(other: Pod, pod: Pod, rotation: VerificationRecord, now: datetime) -> bool:
     if not other.node_name:
         return False
     if is_restarting(other, now) or other.has_start_error:
@@ -245,7 +249,7 @@ def _fails_like(other: Pod, pod: Pod, rotation: Move, now: datetime) -> bool:
     return is_only_unready and not other.ready and not is_newer(other, rotation.started)
 
 
-def _is_old_node(reader: Reader, name: str, rotation: Move) -> bool:
+def _is_old_node(reader: Reader, name: str, rotation: VerificationRecord) -> bool:
     claim = claim_of_node(reader, reader.node(name))
     if claim is None or rotation.new is None:
         return False

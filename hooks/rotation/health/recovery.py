@@ -21,7 +21,7 @@ from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 
 SLOW_STARTUP: Final = timedelta(minutes=5)
 MAX_STARTUP: Final = timedelta(hours=3)
@@ -89,15 +89,15 @@ def startup_time(pod: Pod) -> timedelta:
     return took if took <= MAX_STARTUP else ZERO
 
 
-def startup_allowance(move: Move, workload: Workload) -> timedelta:
+def startup_allowance(record: VerificationRecord, workload: Workload) -> timedelta:
     """Return twice the time that the workload's Pods needed to start, or zero if they started quickly."""
-    seconds = dict(move.startups).get(workload.title, 0)
+    seconds = dict(record.startups).get(workload.title, 0)
     return timedelta(seconds=2 * min(max(seconds, 0), MAX_STARTUP.seconds))
 
 
-def time_to_recover(move: Move, safety: Safety, *workloads: Workload) -> timedelta:
+def time_to_recover(record: VerificationRecord, safety: Safety, *workloads: Workload) -> timedelta:
     """Return how long the slowest of the workloads may take to recover from the rotation."""
-    return max((safety.recovery_timeout, *(startup_allowance(move, each) for each in workloads)))
+    return max((safety.recovery_timeout, *(startup_allowance(record, each) for each in workloads)))
 
 
 def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
@@ -128,45 +128,50 @@ def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
     return any(pod.ready and pod.created == first for pod in new)
 
 
-def has_relapsed(reader: Reader, move: Move, workload: Workload, recovered: datetime) -> bool:
+def has_relapsed(
+    reader: Reader, record: VerificationRecord, workload: Workload, recovered: datetime
+) -> bool:
     """Return whether a Pod that the move created before the time ``recovered`` is unready again.
 
     Pods that an autoscaler or a rollout has created since then do not count.
     """
     return not workload.finite and any(
-        not pod.ready and not is_newer(pod, recovered) for pod in moved_pods(reader, move, workload)
+        not pod.ready and not is_newer(pod, recovered)
+        for pod in moved_pods(reader, record, workload)
     )
 
 
 def may_be_crash_looping(
-    reader: Reader, move: Move, workload: Workload, soak: timedelta, now: datetime
+    reader: Reader, record: VerificationRecord, workload: Workload, soak: timedelta, now: datetime
 ) -> bool:
     """Return whether a moved Pod has crashed, and has not been Ready for long enough since."""
     if workload.finite:
         return False
-    for pod in moved_pods(reader, move, workload):
+    for pod in moved_pods(reader, record, workload):
         if is_restarting(pod, now):
             return True
-        if (move.relapsed or pod.restarts) and changed_after(pod, now - soak):
+        if (record.relapsed or pod.restarts) and changed_after(pod, now - soak):
             return True
     return False
 
 
-def pods_after_move(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+def pods_after_drain(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
     """Return the workload's Pods. For a very large workload, the successor's Pods stand for all."""
     try:
         return read_pods(reader, workload)
     except ListTooLongError:
-        pods = reader.pods_on(move.successor) if move.successor else ()
+        pods = reader.pods_on(record.successor) if record.successor else ()
         return [pod for pod in pods if belongs_to(pod, workload) and not pod.deleting]
 
 
-def moved_pods(reader: Reader, move: Move, workload: Workload) -> list[Pod]:
+def moved_pods(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
     """Return those of the workload's Pods that were created since the rotation started."""
-    return [pod for pod in pods_after_move(reader, move, workload) if is_newer(pod, move.started)]
+    return [
+        pod for pod in pods_after_drain(reader, record, workload) if is_newer(pod, record.started)
+    ]
 
 
-def has_scaled_down(reader: Reader, move: Move, workload: Workload) -> bool:
+def has_scaled_down(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether a custom controller has fewer Pods than before, all of which are Ready.
 
     Ask this only after the controller has had ample time to recreate its Pods.
@@ -175,38 +180,42 @@ def has_scaled_down(reader: Reader, move: Move, workload: Workload) -> bool:
     if workload.labels is None or health.unready:
         return False
     # An operator that has created no Pod may be down, so the next drain would cost another member.
-    return workload.finite or not health.ready or bool(moved_pods(reader, move, workload))
+    return workload.finite or not health.ready or bool(moved_pods(reader, record, workload))
 
 
-def is_progressing(reader: Reader, move: Move, workload: Workload, recently: datetime) -> bool:
+def is_progressing(
+    reader: Reader, record: VerificationRecord, workload: Workload, recently: datetime
+) -> bool:
     """Return whether a workload lacks Ready Pods only because it keeps replacing Pods that do start.
 
     A StatefulSet lacks one Ready Pod throughout a rolling update, and a Job always has Pods that are just
     starting. A Pod that was created before ``recently`` and is still not Ready is stuck.
     """
-    pods = pods_after_move(reader, move, workload)
+    pods = pods_after_drain(reader, record, workload)
     unready = [pod for pod in pods if not pod.ready]
     if not all(is_newer(pod, recently) for pod in unready):
         return False
     if workload.finite:
-        return not has_only_failed(reader, move, workload)
-    drained = move.completed or move.started
+        return not has_only_failed(reader, record, workload)
+    drained = record.completed or record.started
     working = {version_of(pod) for pod in pods if pod.ready and is_newer(pod, drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
 
 
-def is_stuck(reader: Reader, move: Move, workload: Workload, since: datetime) -> bool:
+def is_stuck(
+    reader: Reader, record: VerificationRecord, workload: Workload, since: datetime
+) -> bool:
     """Return whether the workload's moved Pods have been unready since ``since``, or cannot be created."""
-    unready = [pod for pod in moved_pods(reader, move, workload) if not pod.ready]
+    unready = [pod for pod in moved_pods(reader, record, workload) if not pod.ready]
     if unready:
         return not any(is_newer(pod, since) for pod in unready)
     # A Pod that is only missing may have left the old node a moment ago.
     return bool(quote_cause(reader, workload, ()))
 
 
-def has_only_failed(reader: Reader, move: Move, workload: Workload) -> bool:
+def has_only_failed(reader: Reader, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether Pods of a Job have failed on the successor, and none has succeeded there."""
-    pods = reader.pods_on(move.successor) if move.successor else ()
+    pods = reader.pods_on(record.successor) if record.successor else ()
     phases = {pod.phase for pod in pods if belongs_to(pod, workload)}
     return "Failed" in phases and "Succeeded" not in phases
 

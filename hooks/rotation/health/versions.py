@@ -12,7 +12,7 @@ from typing import Final
 
 from hooks.rotation.health.controllers import version_of, workload_of
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 
 _HASH_LENGTH: Final = 6
 """The number of hex digits in a hash. A collision only makes one more Pod count as a moved one."""
@@ -37,10 +37,10 @@ def joined_versions(versions: Iterable[str]) -> str:
     return ",".join(sorted(set(versions) - {""}))
 
 
-def has_same_version(pod: Pod, move: Move) -> bool:
+def has_same_version(pod: Pod, record: VerificationRecord) -> bool:
     """Return whether a Pod of one of the rotation's workloads has the version that was drained."""
     # An older release has recorded no versions.
-    if not move.versions or version_hash(pod) in move.versions.split(","):
+    if not record.versions or version_hash(pod) in record.versions.split(","):
         return True
     # The graceful drain moves a Pod with a restart, which changes the template but not the version.
-    return isinstance(pod.rollout_restart, datetime) and pod.rollout_restart >= move.started
+    return isinstance(pod.rollout_restart, datetime) and pod.rollout_restart >= record.started

@@ -18,7 +18,7 @@ from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Failures
+from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.model.writes import EmitEvent, Write
 
 DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
@@ -149,7 +149,7 @@ class PoolGauges:
     """Whether a rotation onto an unproven revision is in progress or is being verified."""
     health_unknown: bool = False
     """Whether a rotation or a verification waits because the health of a workload cannot be determined."""
-    halt: Failures | None = None
+    halt: FailedRotations | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     returns: tuple[Return, ...] = ()
     """The latest return of each node whose move went back, and that has not been rotated since."""

@@ -14,7 +14,7 @@ from typing import Annotated, Final, NamedTuple, get_args, get_type_hints
 
 from hooks import names
 from hooks.rotation.model.parsed import ParsedTime
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 
 MAX_LANES: Final = 50
 MAX_WAITING: Final = 25
@@ -59,7 +59,7 @@ class Lane:
     workloads: Annotated[frozenset[str], Stored(names.WORKLOADS)] = frozenset()
     abort: Annotated[str | None, Stored(names.ABORT)] = None
     refused: Annotated[str | None, Stored(names.REFUSED)] = None
-    moving: Annotated[Move | None, Stored(names.MOVING)] = None
+    to_verify: Annotated[VerificationRecord | None, Stored(names.MOVING)] = None
     last_chance: Annotated[str | None, Stored(names.LAST_CHANCE)] = None
     for_drift: Annotated[str | None, Stored(names.FOR_DRIFT)] = None
     has_primary: Annotated[bool, Stored(names.HAS_PRIMARY)] = False
@@ -73,12 +73,14 @@ class Lane:
     last_workloads: Annotated[
         frozenset[str], Stored(names.LAST_WORKLOADS, outlives_rotation=True)
     ] = frozenset()
-    verifying: Annotated[Move | None, Stored(names.VERIFYING, outlives_rotation=True)] = None
+    verifying: Annotated[
+        VerificationRecord | None, Stored(names.VERIFYING, outlives_rotation=True)
+    ] = None
     leftovers: frozenset[str] = frozenset()
     """Those of :data:`ACTIVE_ROTATION_KEYS` that are present on the NodePool, whatever their values."""
 
     @property
-    def pending_verification(self) -> Move | None:
+    def pending_verification(self) -> VerificationRecord | None:
         """The lane's finished rotation if its workloads have not been verified yet, and otherwise None."""
         return self.verifying if self.verifying is not None and self.verifying.pending else None
 

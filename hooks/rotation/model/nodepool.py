@@ -20,11 +20,11 @@ from hooks.rotation.model.records import (
     NOTHING_UNRECOVERED,
     NOTHING_WATCHED,
     DriftProbe,
-    Failures,
+    FailedRotations,
     HealthUnknown,
-    Move,
     Shortages,
     Unrecovered,
+    VerificationRecord,
     Watch,
 )
 from hooks.rotation.model.selectors import Requirement
@@ -48,10 +48,10 @@ class Pool:
     due_before: ParsedTime = None
     awaited: str | None = None
     renewed_before: str | None = None
-    last_verified: Move | None = None
+    last_verified: VerificationRecord | None = None
     watch: Watch = NOTHING_WATCHED
     """The ``watched`` annotation."""
-    failures: Failures | None = None
+    failures: FailedRotations | None = None
     """The ``verification-failed`` annotation."""
     shortages: Shortages = NO_SHORTAGES
     health_unknown: HealthUnknown | None = None

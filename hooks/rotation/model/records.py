@@ -49,7 +49,7 @@ class Workload(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Move:
+class VerificationRecord:
     """The workloads that one rotation moves off a node, and how far they have recovered afterwards.
 
     :mod:`hooks.rotation.model.verification` shows which fields have a meaning in which phase.
@@ -114,7 +114,7 @@ class Move:
 class Watch:
     """The earlier rotations whose moved Pods are examined again before each start and each delete."""
 
-    rotations: tuple[Move, ...] = ()
+    rotations: tuple[VerificationRecord, ...] = ()
     """The rotations, oldest first. They have ``versions`` and ``hosts`` in place of ``workloads``."""
     failing: tuple[str, ...] = ()
     """The old NodeClaims of the rotations whose Pods failed when they were last examined."""
@@ -124,12 +124,12 @@ NOTHING_WATCHED: Final = Watch()
 
 
 @dataclass(frozen=True, slots=True)
-class Failures:
+class FailedRotations:
     """The number of consecutive rotations that failed verification, and the details of the last one."""
 
     count: int
     at: datetime
-    move: Move
+    move: VerificationRecord
     """The last rotation that failed. Its ``workloads`` are those that have not recovered."""
     node_failed: bool = False
     """Whether the successor turned NotReady."""

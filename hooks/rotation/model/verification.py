@@ -1,8 +1,8 @@
 """Defines the phases of a verification, which follows each rotation that has moved Pods.
 
 A verification is :class:`Recovering` first, then :class:`Soaking` if it tests a changed revision, and finally
-:class:`Verified`. A lane's ``verifying`` annotation stores all three as a :class:`Move`, without naming the
-phase. :func:`phase_of` finds the phase of a stored record, and ``to_record`` returns the record to store.
+:class:`Verified`. A lane's ``verifying`` annotation stores all three as a :class:`VerificationRecord`, which
+describes the fields. :func:`phase_of` finds the phase of a record, and ``to_record`` returns the record.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Self, TypeAlias
 
-from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 
 
 @dataclass(frozen=True, slots=True)
 class FinishedRotation:
-    """The facts about a rotation that every phase keeps. :class:`Move` describes the fields."""
+    """The facts about a rotation that every phase keeps."""
 
     claim: str
     started: datetime
@@ -30,24 +30,24 @@ class FinishedRotation:
     drifted: bool
 
     @classmethod
-    def of(cls, move: Move) -> Self:
+    def of(cls, record: VerificationRecord) -> Self:
         """Return the facts that the record contains."""
         return cls(
-            claim=move.claim,
-            started=move.started,
-            completed=move.completed,
-            surge=move.surge,
-            template=move.template,
-            old=move.old,
-            outdated=move.outdated,
-            successor=move.successor,
-            new=move.new,
-            drifted=move.drifted,
+            claim=record.claim,
+            started=record.started,
+            completed=record.completed,
+            surge=record.surge,
+            template=record.template,
+            old=record.old,
+            outdated=record.outdated,
+            successor=record.successor,
+            new=record.new,
+            drifted=record.drifted,
         )
 
-    def to_record(self) -> Move:
+    def to_record(self) -> VerificationRecord:
         """Return a record that has these facts and nothing else."""
-        return Move(
+        return VerificationRecord(
             claim=self.claim,
             started=self.started,
             completed=self.completed,
@@ -63,7 +63,7 @@ class FinishedRotation:
 
 @dataclass(frozen=True, slots=True)
 class Recovering:
-    """The moved workloads have yet to get back their Ready Pods. :class:`Move` describes the fields."""
+    """The moved workloads have yet to get back their Ready Pods."""
 
     rotation: FinishedRotation
     workloads: tuple[Workload, ...]
@@ -76,21 +76,21 @@ class Recovering:
     waiting: bool
 
     @classmethod
-    def of(cls, move: Move) -> Self:
+    def of(cls, record: VerificationRecord) -> Self:
         """Return the recovery of the record's workloads. A soak that the record has begun is dropped."""
         return cls(
-            rotation=FinishedRotation.of(move),
-            workloads=move.workloads,
-            startups=move.startups,
-            canary=move.canary,
-            proven=move.proven,
-            relapsed=move.relapsed,
-            stalled=move.stalled,
-            versions=move.versions,
-            waiting=move.waiting,
+            rotation=FinishedRotation.of(record),
+            workloads=record.workloads,
+            startups=record.startups,
+            canary=record.canary,
+            proven=record.proven,
+            relapsed=record.relapsed,
+            stalled=record.stalled,
+            versions=record.versions,
+            waiting=record.waiting,
         )
 
-    def to_record(self) -> Move:
+    def to_record(self) -> VerificationRecord:
         """Return the record that stores this phase."""
         return replace(
             self.rotation.to_record(),
@@ -109,7 +109,7 @@ class Recovering:
 class Soaking:
     """The workloads have recovered, and must now stay Ready for ``canarySoak``.
 
-    The phase keeps what :class:`Recovering` needs if a Pod relapses. :class:`Move` describes the fields.
+    The phase keeps what :class:`Recovering` needs if a Pod relapses.
     """
 
     rotation: FinishedRotation
@@ -122,20 +122,20 @@ class Soaking:
     versions: str
 
     @classmethod
-    def of(cls, move: Move, recovered: datetime) -> Self:
+    def of(cls, record: VerificationRecord, recovered: datetime) -> Self:
         """Return the soak of the record's workloads, which counts from the time ``recovered``."""
         return cls(
-            rotation=FinishedRotation.of(move),
+            rotation=FinishedRotation.of(record),
             recovered=recovered,
-            workloads=move.workloads,
-            startups=move.startups,
-            proven=move.proven,
-            relapsed=move.relapsed,
-            stalled=move.stalled,
-            versions=move.versions,
+            workloads=record.workloads,
+            startups=record.startups,
+            proven=record.proven,
+            relapsed=record.relapsed,
+            stalled=record.stalled,
+            versions=record.versions,
         )
 
-    def to_record(self) -> Move:
+    def to_record(self) -> VerificationRecord:
         """Return the record that stores this phase."""
         return replace(
             self.rotation.to_record(),
@@ -160,11 +160,11 @@ class Verified:
     """Whether the revision was unproven before the drain, so that a NotReady successor is still a failure."""
 
     @classmethod
-    def of(cls, move: Move) -> Self:
+    def of(cls, record: VerificationRecord) -> Self:
         """Return what remains of the record once its rotation has been verified."""
-        return cls(FinishedRotation.of(move), move.tests_revision)
+        return cls(FinishedRotation.of(record), record.tests_revision)
 
-    def to_record(self) -> Move:
+    def to_record(self) -> VerificationRecord:
         """Return the record that stores this phase."""
         record = self.rotation.to_record()
         if self.tests_revision:
@@ -176,10 +176,10 @@ class Verified:
 VerificationPhase: TypeAlias = Recovering | Soaking | Verified
 
 
-def phase_of(move: Move) -> VerificationPhase:
+def phase_of(record: VerificationRecord) -> VerificationPhase:
     """Return the phase that the record of a finished rotation stores."""
-    if not move.pending:
-        return Verified.of(move)
-    if move.recovered is not None:
-        return Soaking.of(move, move.recovered)
-    return Recovering.of(move)
+    if not record.pending:
+        return Verified.of(record)
+    if record.recovered is not None:
+        return Soaking.of(record, record.recovered)
+    return Recovering.of(record)

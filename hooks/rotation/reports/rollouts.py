@@ -76,8 +76,8 @@ def _was_drifted(lane: Lane) -> bool:
     """Return whether the old node of the lane's rotation was Drifted. Its NodeClaim is gone by now."""
     if lane.for_drift == lane.anchor:
         return True
-    move = lane.moving
-    return move is not None and (move.outdated or move.new not in {None, move.old})
+    record = lane.to_verify
+    return record is not None and (record.outdated or record.new not in {None, record.old})
 
 
 def _with_notice(event: EmitEvent) -> EmitEvent:

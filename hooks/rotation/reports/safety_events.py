@@ -12,7 +12,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, DriftProbe, Failures, Move
+from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations, VerificationRecord
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent, Notice
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
@@ -54,32 +54,34 @@ def forced_drain_events(
             )
 
 
-def move_event(pool: Pool, move: Move, reason: str, note: str, now: datetime) -> EmitEvent:
+def verification_event(
+    pool: Pool, record: VerificationRecord, reason: str, note: str, now: datetime
+) -> EmitEvent:
     """Return an Event about a finished rotation. Each rotation gets one Event for each reason."""
-    name = event_name(pool.uid, move.claim, format_timestamp(move.started), reason)
+    name = event_name(pool.uid, record.claim, format_timestamp(record.started), reason)
     return event_about(pool, name, reason, note, now)
 
 
-def failed_verification_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
+def failed_verification_event(pool: Pool, failures: FailedRotations, now: datetime) -> EmitEvent:
     """Return the Warning that a rotation has failed verification."""
     note = f"{describe_failure(failures)} Check the new node and its Pods."
-    return move_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
+    return verification_event(pool, failures.move, names.VERIFICATION_HAS_FAILED, note, now)
 
 
 def not_recovered_event(
-    pool: Pool, move: Move, broken: Sequence[Broken], now: datetime
+    pool: Pool, record: VerificationRecord, broken: Sequence[Broken], now: datetime
 ) -> EmitEvent:
     """Return the Warning about workloads that have not recovered, without evidence against the new nodes."""
     causes = " ".join(f"{each.cause}." for each in [e for e in broken if e.cause][:2])
     note = (
         f"{name_workloads([each.workload for each in broken])} did not recover after the rotation of"
-        f" NodeClaim {move.claim}. {causes or 'Kubernetes reports no cause.'} noderotation skips the"
+        f" NodeClaim {record.claim}. {causes or 'Kubernetes reports no cause.'} noderotation skips the"
         " other nodes of a workload until the workload has recovered, and rotates the remaining nodes."
     )
-    return move_event(pool, move, names.WORKLOAD_NOT_RECOVERED, note, now)
+    return verification_event(pool, record, names.WORKLOAD_NOT_RECOVERED, note, now)
 
 
-def halted_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
+def halted_event(pool: Pool, failures: FailedRotations, now: datetime) -> EmitEvent:
     """Return the Warning that the NodePool is halted."""
     note = describe_halt(pool.name, failures)
     if len(note.encode()) > MAX_NOTE_BYTES:
@@ -94,10 +96,10 @@ def halted_event(pool: Pool, failures: Failures, now: datetime) -> EmitEvent:
     return replace(event, notice=Notice(f"NodePool {pool.name} is halted", advice))
 
 
-def resumed_event(pool: Pool, failures: Failures, why: str, now: datetime) -> EmitEvent:
+def resumed_event(pool: Pool, failures: FailedRotations, why: str, now: datetime) -> EmitEvent:
     """Return the Event that reports that a halt has ended, because of ``why``."""
     note = f"The NodePool is no longer halted, because {why}. Rotations resume."
-    event = move_event(pool, failures.move, names.ROTATION_RESUMED, note, now)
+    event = verification_event(pool, failures.move, names.ROTATION_RESUMED, note, now)
     advice = f"Run `noderotation plan --pool {pool.name}` to see whether all nodes are still rotated in time."
     return replace(event, notice=Notice(f"NodePool {pool.name} is no longer halted", advice))
 

@@ -10,22 +10,24 @@ from datetime import datetime
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.state.records import recovery_deadline
 
 
-def pending_verifications(pool: Pool) -> list[Move]:
+def pending_verifications(pool: Pool) -> list[VerificationRecord]:
     """Return the finished rotations whose workloads have not been verified yet."""
-    return [move for lane in pool.lanes if (move := lane.pending_verification)]
+    return [record for lane in pool.lanes if (record := lane.pending_verification)]
 
 
-def is_verification_overdue(move: Move, safety: Safety, now: datetime) -> bool:
+def is_verification_overdue(record: VerificationRecord, safety: Safety, now: datetime) -> bool:
     """Return whether a pending verification has outlasted both its time to recover and ``canarySoak``."""
-    return now > add_clamped(recovery_deadline(move, safety, move.workloads), safety.canary_soak)
+    return now > add_clamped(
+        recovery_deadline(record, safety, record.workloads), safety.canary_soak
+    )
 
 
 def canary_of(pool: Pool) -> str | None:
     """Return the old NodeClaim's name if the NodePool rotates or verifies a canary, and otherwise None."""
-    rotating = (lane.moving for lane in pool.lanes if lane.anchor is not None)
-    moves = (*pending_verifications(pool), *rotating)
-    return next((move.claim for move in moves if move is not None and move.canary), None)
+    rotating = (lane.to_verify for lane in pool.lanes if lane.anchor is not None)
+    records = (*pending_verifications(pool), *rotating)
+    return next((record.claim for record in records if record is not None and record.canary), None)

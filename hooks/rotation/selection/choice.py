@@ -115,13 +115,13 @@ def _safer_canary(
 
 def _stakes_of(candidate: Candidate) -> _Stakes | None:
     """Return what the node's Pods would lose on a faulty successor, or None if the node is no canary."""
-    move = candidate.move
-    if move is None or not move.canary:
+    record = candidate.to_verify
+    if record is None or not record.canary:
         return None
     pods = ready_pods_to_move(candidate.reader.pods_on(candidate.claim.node_name))
     stops_rotations = False
     workloads_down = 0
-    for workload in move.workloads:
+    for workload in record.workloads:
         here = [pod for pod in pods if belongs_to(pod, workload)]
         if len(here) >= workload.ready:
             workloads_down += 1

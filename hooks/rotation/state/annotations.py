@@ -81,9 +81,9 @@ def begin_verification(lane: Lane, now: datetime) -> Changes:
     """Return the NodePool annotation changes that begin to await the workloads of the lane's rotation."""
     # With `workloadChecks: Warn` the lane's previous rotation may still be unverified. That verification is
     # kept, because no verification would ever time out if each replaced the last.
-    if lane.moving is None or lane.pending_verification is not None:
+    if lane.to_verify is None or lane.pending_verification is not None:
         return {}
-    return {names.VERIFYING: to_annotation(replace(lane.moving, completed=now))}
+    return {names.VERIFYING: to_annotation(replace(lane.to_verify, completed=now))}
 
 
 def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) -> Changes:
@@ -95,7 +95,7 @@ def record_rotation_success(lane: Lane, policy: Policy | None, now: datetime) ->
     # rotations can wait for them. It is needed only during a verification or a cooldown, or if the policy
     # allows deleting a node before the new node is ready.
     still_needed = policy is not None and (
-        lane.moving is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
+        lane.to_verify is not None or policy.may_forgo_successor or bool(policy.cooldown_after)
     )
     kept = lane.reserved if still_needed else frozenset()
     if kept != lane.last_workloads:

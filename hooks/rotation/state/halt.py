@@ -10,13 +10,13 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Failures, Move, Revision, Workload
+from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 
 _MAX_NAMES_LENGTH: Final = 300
 """The length at which a list of workloads is cut, so that the rest of the message fits into an Event."""
 
 
-def halt_of(pool: Pool, policy: Policy) -> Failures | None:
+def halt_of(pool: Pool, policy: Policy) -> FailedRotations | None:
     """Return the failed verifications that have halted the NodePool, or None if it is not halted."""
     safety = policy.safety
     failures = pool.failures
@@ -42,35 +42,38 @@ def name_image(revision: Revision | None) -> str:
     return "unknown" if revision is None or not revision.image else revision.image
 
 
-def describe_failure(failures: Failures) -> str:
+def describe_failure(failures: FailedRotations) -> str:
     """Return sentences that say how the last rotation failed verification, and on which image."""
-    move = failures.move
+    record = failures.move
     workloads = name_workloads(failures.move.workloads)
     what = f"these workloads did not recover: {workloads}"
     if failures.node_failed:
-        what = f"the new Node {move.successor} turned NotReady"
+        what = f"the new Node {record.successor} turned NotReady"
         what += f". These workloads are affected: {workloads}" if workloads else ""
-    elif move.successor:
-        what += f". The new Node is {move.successor}"
+    elif record.successor:
+        what += f". The new Node is {record.successor}"
     cause = f" {failures.cause}." if failures.cause else ""
     images = (
         "The node image has not changed."
-        if _has_same_image(move)
-        else f"The new image is {name_image(move.new)}, and the last good image is {name_image(move.old)}."
+        if _has_same_image(record)
+        else f"The new image is {name_image(record.new)},"
+        f" and the last good image is {name_image(record.old)}."
     )
-    return f"After NodeClaim {move.claim} was rotated, {what}.{cause} {images}"
+    return f"After NodeClaim {record.claim} was rotated, {what}.{cause} {images}"
 
 
-def _has_same_image(move: Move) -> bool:
-    return move.new is not None and bool(move.new.image) and move.new.image == move.old.image
+def _has_same_image(record: VerificationRecord) -> bool:
+    return (
+        record.new is not None and bool(record.new.image) and record.new.image == record.old.image
+    )
 
 
-def describe_halt(pool: str, failures: Failures) -> str:
+def describe_halt(pool: str, failures: FailedRotations) -> str:
     """Return the message that explains why the NodePool is halted, what is at stake, and what to do."""
     return f"{explain_halt(failures)} `noderotation resume {pool}`."
 
 
-def explain_halt(failures: Failures) -> str:
+def explain_halt(failures: FailedRotations) -> str:
     """Return the message about a halt up to the command that resumes the NodePool."""
     deadline = (
         ""
@@ -83,7 +86,7 @@ def explain_halt(failures: Failures) -> str:
     )
 
 
-def _advice(failures: Failures) -> str:
+def _advice(failures: FailedRotations) -> str:
     end = "a new node stays Ready" if failures.node_failed else "the workloads run again"
     if not failures.move.changes_revision:
         failed = "the new Node" if failures.node_failed else "the unready Pods"

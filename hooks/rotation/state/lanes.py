@@ -7,16 +7,27 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.successor.placeholder import placeholder_name_for
+
+MIN_TIME_IN_LANE: Final = timedelta(minutes=1)
+
+
+def may_wait_from(policy: Policy, since: datetime) -> datetime:
+    """Return from when a drain or a verification that began at ``since`` may count as waiting."""
+    # The next rotation then starts in another lane, which knows nothing of this lane's cooldown.
+    return add_clamped(since, max(policy.cooldown_after, MIN_TIME_IN_LANE))
 
 
 def other_rotating_claims(pool: Pool, own: Lane) -> frozenset[str]:

@@ -16,21 +16,21 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.records import (
     DriftProbe,
-    Failures,
+    FailedRotations,
     HealthUnknown,
-    Move,
     Revision,
     Shortages,
     Unrecovered,
+    VerificationRecord,
     Watch,
     Workload,
 )
 
 
 def to_annotation(
-    record: Move
+    record: VerificationRecord
     | Watch
-    | Failures
+    | FailedRotations
     | Unrecovered
     | Shortages
     | DriftProbe
@@ -58,14 +58,16 @@ def _to_json(value: object) -> object:
     return format_timestamp(value) if isinstance(value, datetime) else value
 
 
-def blocks_lane(move: Move | None, policy: Policy) -> bool:
+def blocks_lane(move: VerificationRecord | None, policy: Policy) -> bool:
     """Return whether the next rotation must wait for the verification of the finished rotation ``move``."""
     # A rotation without a successor waits for its Pods even with `workloadChecks: Warn`. Otherwise Recreate
     # would delete one node after another, whether or not any replacement works.
     return move is not None and move.pending and (policy.safety.enforce or not move.surge)
 
 
-def recovery_deadline(move: Move, safety: Safety, awaited: Iterable[Workload]) -> datetime:
+def recovery_deadline(
+    move: VerificationRecord, safety: Safety, awaited: Iterable[Workload]
+) -> datetime:
     """Return by when the ``awaited`` workloads of a finished rotation must have recovered."""
     return add_clamped(move.completed or move.started, time_to_recover(move, safety, *awaited))
 

@@ -204,8 +204,12 @@ def reserved_until(lane: Lane, policy: Policy | None, now: datetime) -> datetime
     until = add_clamped(lane.last_rotation_at, policy.cooldown_after)
     if now < until:
         return until
-    move = lane.verifying
-    if move is not None and blocks_lane(move, policy) and isinstance(phase_of(move), Recovering):
+    record = lane.verifying
+    if (
+        record is not None
+        and blocks_lane(record, policy)
+        and isinstance(phase_of(record), Recovering)
+    ):
         return now + POLL_DELAY
     return None
 

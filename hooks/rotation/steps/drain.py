@@ -48,11 +48,11 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     record_delete_decision,
 )
+from hooks.rotation.steps.blocked_drain import release_due_successor, review_drain
 from hooks.rotation.steps.deregistration import skipped_wait_events
 from hooks.rotation.steps.placeholder import desired_placeholder
 from hooks.rotation.steps.protect import protect, protect_successor, unprotect
-from hooks.rotation.steps.wait import candidate_selected_line
-from hooks.rotation.steps.waiting import release_due_successor, review_drain
+from hooks.rotation.steps.surge import candidate_selected_line
 from hooks.rotation.successor.scheduling_warnings import pinned_pod_risks
 
 MARK_DRAINING: Final[Changes] = {names.STATE: ClaimState.DRAINING}

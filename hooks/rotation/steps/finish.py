@@ -60,7 +60,7 @@ def completed(view: View) -> Decision:
     announce = events.completed_event(view)
     report = LogLine("rotation complete", _duration_fields(view, announce), once=announce.name)
     policy = view.governance.policy
-    move = view.lane.moving
+    move = view.lane.to_verify
     # The successor stays protected during the verification. Its markers are removed as orphans afterwards.
     kept = move.successor if move and policy and policy.safety.enforce else None
     released = (write for write in unprotect(view) if write.node != kept)

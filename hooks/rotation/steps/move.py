@@ -66,7 +66,7 @@ def begin_move(rotation: GovernedRotation) -> Decision:
     can_retry = isinstance(decided, datetime) and now - decided < _RETRY_TIME
     pods = rotation.pods_to_move
     workloads = plan_workloads(reader, pods, patience, failed, now, can_retry=can_retry)
-    verification = rotation.lane.moving
+    verification = rotation.lane.to_verify
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)
     move = MoveState(
@@ -206,7 +206,7 @@ def go_back(rotation: MovingRotation) -> Decision:
 def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) -> bool:
     """Return whether a Pod has failed on an untested successor that the NodePool can spare."""
     hosts = {pod.node_name for each in late for pod in each.failing}
-    verification = rotation.lane.moving
+    verification = rotation.lane.to_verify
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     if verification is None or not verification.tests_revision or successor is None:
         return False

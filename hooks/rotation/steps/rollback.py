@@ -33,7 +33,7 @@ from hooks.rotation.steps.placeholder import (
     was_placeholder_rejected,
 )
 from hooks.rotation.steps.protect import record_freeze, record_successor, unprotect
-from hooks.rotation.steps.wait import candidate_selected_line
+from hooks.rotation.steps.surge import candidate_selected_line
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 
 _ABORTS: Final = {

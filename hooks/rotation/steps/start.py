@@ -41,10 +41,10 @@ from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
-from hooks.rotation.steps.drift import record_drift_start
-from hooks.rotation.steps.halt import runs_no_ready_workload
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
+from hooks.rotation.upkeep.drift import record_drift_start
+from hooks.rotation.upkeep.halt import runs_no_ready_workload
 
 
 def begin(view: View) -> Decision:
@@ -144,8 +144,8 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     changes = record_drift_start(view, candidate.claim) if for_drift else {}
     changes |= record_nodes_at_risk(selection.ahead) if early else {}
     changes |= record_shortages(candidate)
-    if candidate.move is not None:
-        changes[names.MOVING] = to_annotation(candidate.move)
+    if candidate.to_verify is not None:
+        changes[names.MOVING] = to_annotation(candidate.to_verify)
     # The delete guard can work out a node's own last chance, but not one that the queue causes.
     if selection.last_chance:
         changes[names.LAST_CHANCE] = candidate.claim.name

@@ -10,13 +10,13 @@ from hooks.rotation.checks.canary import canary_ahead
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import ClaimState
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from tests.rotation.health.objects import NOW, claim, reader_of
 
 
 def lane(number: int, name: str, *, decided: bool = True, canary: bool = True) -> Lane:
-    move = Move(name, NOW, canary=canary)
-    return Lane(number, anchor=name, delete_decided=decided, moving=move)
+    move = VerificationRecord(name, NOW, canary=canary)
+    return Lane(number, anchor=name, delete_decided=decided, to_verify=move)
 
 
 def ahead(own: Lane, other: Lane, state: ClaimState | None = ClaimState.PENDING) -> str | None:
@@ -48,10 +48,12 @@ def test_no_lane_waits_for_an_undecided_canary_or_an_ordinary_drain() -> None:
 
 
 def test_only_a_surging_canary_waits_for_the_verification_of_an_ordinary_rotation() -> None:
-    moved = Move("b", NOW, (Workload("shop", "StatefulSet", "db", 3),))
+    moved = VerificationRecord("b", NOW, (Workload("shop", "StatefulSet", "db", 3),))
     unverified = Lane(2, verifying=moved)
     verified = replace(unverified, verifying=replace(moved, workloads=()))
-    fallback = replace(lane(1, "a"), moving=Move("a", NOW, canary=True, surge=False))
+    fallback = replace(
+        lane(1, "a"), to_verify=VerificationRecord("a", NOW, canary=True, surge=False)
+    )
     assert ahead(lane(1, "a"), unverified) == "b"
     assert ahead(lane(1, "a"), verified) is None
     assert ahead(lane(1, "a", canary=False), unverified) is None

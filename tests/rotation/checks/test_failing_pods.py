@@ -13,14 +13,14 @@ from hooks.rotation.checks.failing_pods import (
     blocker_while_there_is_time,
     evidence_for_a_halt,
 )
-from hooks.rotation.health.moved_pods import Failure, find_failures
+from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, Failures, Revision, Unrecovered, Workload
+from hooks.rotation.model.records import Broken, FailedRotations, Revision, Unrecovered, Workload
 from tests.rotation.health.moved import (
     NO_REGISTRY,
     STARTED,
@@ -38,7 +38,7 @@ WITHOUT_REGISTRY = stuck("db-0", NO_REGISTRY), stuck("web-0", NO_REGISTRY)
 YESTERDAY = rotation(started=NOW - timedelta(days=1))
 
 
-def failures_of(pods: Sequence[Pod], pool: Pool) -> list[Failure]:
+def failures_of(pods: Sequence[Pod], pool: Pool) -> list[FailingPod]:
     return find_failures(reader_of(*pods), pool, Safety(), NOW)
 
 
@@ -80,7 +80,7 @@ def test_a_first_crash_stops_all_drains_and_is_quoted() -> None:
 
 def test_the_trial_of_a_halt_and_a_policy_that_only_warns_do_not_wait() -> None:
     reader = reader_of(crashed("db-0", restarts=1))
-    halted = watching(failures=Failures(1, NOW, rotation()))
+    halted = watching(failures=FailedRotations(1, NOW, rotation()))
     warns = replace(DEFAULT_POLICY, safety=Safety(enforce=False))
     assert blocker_of_any_drain(DEFAULT_POLICY, reader, halted, NOW) is None
     assert blocker_of_any_drain(warns, reader, watching(), NOW) is None

@@ -21,7 +21,13 @@ from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, Failures, Move, Unrecovered, Workload
+from hooks.rotation.model.records import (
+    Broken,
+    FailedRotations,
+    Unrecovered,
+    VerificationRecord,
+    Workload,
+)
 from hooks.rotation.model.selectors import Selector
 from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
@@ -99,7 +105,9 @@ def test_a_closed_pdb_blocks_if_the_eviction_api_would_refuse(
 
 
 def test_the_unready_pods_of_a_faulty_node_do_not_block_its_trial() -> None:
-    halted = Pool("api", failures=Failures(1, NOW, Move("gone", NOW), trial="old"))
+    halted = Pool(
+        "api", failures=FailedRotations(1, NOW, VerificationRecord("gone", NOW), trial="old")
+    )
     assert reasons(reader_of(UNREADY, pdbs=[CLOSED], pools=[halted])) == []
 
 

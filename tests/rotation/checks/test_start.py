@@ -35,7 +35,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Failures, Move, Workload
+from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.reconcile import decide
@@ -56,7 +56,9 @@ LATE = replace(OLD, expire_after=10 * 24 * HOUR + timedelta(minutes=5))
 LEAVES = Claim("gone", "u-gone", NOW - 9 * 24 * HOUR, deleting_since=NOW, state=ClaimState.DRAINING)
 POOL = Pool("api", "u-api", expire_after=20 * 24 * HOUR, termination_grace_period=HOUR)
 ANCHORED = with_lane(POOL, anchor="old", anchor_uid="u-old")
-MOVE = Move("earlier", NOW - HOUR, (Workload("shop", "Deployment", "web", 2),), completed=NOW)
+MOVE = VerificationRecord(
+    "earlier", NOW - HOUR, (Workload("shop", "Deployment", "web", 2),), completed=NOW
+)
 CANARY = replace(MOVE, canary=True)
 
 OPEN = observed(NOW, POOL, (POLICY,), (OLD,))
@@ -85,7 +87,7 @@ SHUT: list[tuple[Reason, Change]] = [
     (Reason.SUSPENDED, lambda obs: replace(obs, settings=SUSPENDED)),
     (Reason.SUSPENDED, _policy(suspend=True)),
     (Reason.MALFORMED_STATE, _pool(invalid_records=((names.VERIFICATION_FAILED, "{"),))),
-    (Reason.HALTED, _pool(failures=Failures(1, NOW, MOVE))),
+    (Reason.HALTED, _pool(failures=FailedRotations(1, NOW, MOVE))),
     (Reason.FROZEN, _pool(freeze=NOW + HOUR)),
     (Reason.ON_HOLD, _pool(hold=Hold("alerts", NOW, NOW, "up{}"))),
     (Reason.OUTSIDE_WINDOW, _policy(windows=(MORNING,))),

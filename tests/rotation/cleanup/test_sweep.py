@@ -23,7 +23,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node, Taint
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.policy import Jobs, Policy
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.selectors import Selector
 from tests.support.lanes import with_lane
 
@@ -32,7 +32,7 @@ LONG = "api-" + "x" * 80
 IDLE = Pool("idle")
 API = Pool("api", lanes=(Lane(anchor="api-1", anchor_uid="u1"),))
 CLAIM = Claim("api-1", "u1", datetime(2026, 11, 1, tzinfo=UTC), state=ClaimState.PENDING)
-VERIFYING = Pool("api", lanes=(Lane(verifying=Move("api-1", CLAIM.created)),))
+VERIFYING = Pool("api", lanes=(Lane(verifying=VerificationRecord("api-1", CLAIM.created)),))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from typing import Any
 from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Crash, Pod
-from hooks.rotation.model.records import Move, Revision, Watch
+from hooks.rotation.model.records import Revision, VerificationRecord, Watch
 from tests.rotation.health.objects import MINUTE, NOW, pod
 
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
@@ -43,13 +43,15 @@ def crashed(
     return moved(name, node, last_crash=crash, restarts=restarts, ready_since=again, **changes)
 
 
-def rotation(node: str = "new", **changes: Any) -> Move:
+def rotation(node: str = "new", **changes: Any) -> VerificationRecord:
     """Return a watched rotation that moved version 1 of db and web from the good image to the new one."""
     versions = version_hashes((moved("db-0"), moved("web-0")))
-    move = Move(f"before-{node}", STARTED, old=GOOD, new=NEW, successor=node, completed=STARTED)
+    move = VerificationRecord(
+        f"before-{node}", STARTED, old=GOOD, new=NEW, successor=node, completed=STARTED
+    )
     return replace(move, **{"versions": versions, "hosts": (node,)} | changes)
 
 
-def watching(*rotations: Move, **changes: Any) -> Pool:
+def watching(*rotations: VerificationRecord, **changes: Any) -> Pool:
     """Return a NodePool that watches the rotations, or else the usual one."""
     return Pool("api", "uid", watch=Watch(rotations or (rotation(),)), **changes)

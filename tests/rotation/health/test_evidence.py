@@ -9,12 +9,12 @@ import pytest
 
 from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
 DB = Workload("shop", "StatefulSet", "db", 3)
-MOVE = Move("gone", NOW - 20 * MINUTE, (DB,), GOOD, NEW, "new")
+MOVE = VerificationRecord("gone", NOW - 20 * MINUTE, (DB,), GOOD, NEW, "new")
 CLAIMS = (claim("old", revision=GOOD), claim("early", revision=NEW), claim("later", NOW - MINUTE))
 
 

@@ -162,7 +162,7 @@ def test_a_drain_in_progress_is_examined_for_the_workloads_that_were_healthy(
     unready: int, expected: str
 ) -> None:
     move = rotation(hosts=(), workloads=(Workload("shop", "StatefulSet", "db", 9, unready),))
-    pool = Pool("api", lanes=(Lane(anchor=move.claim, delete_decided=True, moving=move),))
+    pool = Pool("api", lanes=(Lane(anchor=move.claim, delete_decided=True, to_verify=move),))
     assert verdict(stuck("db-0", NO_REGISTRY), pool=pool) == expected
 
 

@@ -18,7 +18,7 @@ from hooks.rotation.health.recovery import (
     slow_startups,
 )
 from hooks.rotation.model.pods import Controller, Pod
-from hooks.rotation.model.records import Move, Revision, Workload
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from tests.rotation.health.moved import crashed
 from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
@@ -26,7 +26,7 @@ STARTED = NOW - 20 * MINUTE
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
 DB = Workload("shop", "StatefulSet", "db", 3)
 JOB = Workload("shop", "Job", "report", 2, finite=True)
-MOVE = Move("gone", STARTED, (DB,), GOOD, NEW, "new")
+MOVE = VerificationRecord("gone", STARTED, (DB,), GOOD, NEW, "new")
 
 
 def down(name: str, node: str, revision: str = "1") -> Pod:

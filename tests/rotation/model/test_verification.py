@@ -8,7 +8,7 @@ from dataclasses import fields
 import pytest
 
 from hooks.protocol.records import valid_record
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verification import Recovering, Soaking, Verified, phase_of
 from hooks.rotation.state.records import to_annotation
 
@@ -30,8 +30,8 @@ VERIFIED = f'{START}{NODES}{COMPLETED}"drifted":true,"outdated":true}}'
 VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"drifted":true,"proven":false,"outdated":true}}'
 
 
-def parsed(text: str) -> Move:
-    move = valid_record(Move, text)
+def parsed(text: str) -> VerificationRecord:
+    move = valid_record(VerificationRecord, text)
     assert move is not None
     return move
 
@@ -55,7 +55,7 @@ def test_each_field_of_the_record_belongs_to_a_phase() -> None:
     """A new field must be added to the records above, and so to the phases that keep it."""
     of_phases = {*json.loads(RECOVERING), *json.loads(SOAKING)}
     # Only the watch stores `hosts`.
-    assert of_phases == {each.name for each in fields(Move)} - {"hosts"}
+    assert of_phases == {each.name for each in fields(VerificationRecord)} - {"hosts"}
 
 
 def test_a_verified_rotation_remembers_only_whether_its_revision_was_unproven() -> None:

@@ -18,7 +18,7 @@ from hooks.rotation.model.decision import Decision, PoolGauges
 from hooks.rotation.model.moves import MoveState, Returns
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
-from hooks.rotation.model.records import DriftProbe, Move, Workload
+from hooks.rotation.model.records import DriftProbe, VerificationRecord, Workload
 from hooks.rotation.reconcile import decide
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.state.records import to_annotation
@@ -134,7 +134,7 @@ def test_a_drain_is_stuck_when_the_pass_says_so() -> None:
 def verifying(minutes_ago: int, *, canary: bool = False) -> World:
     completed = NOW - timedelta(minutes=minutes_ago)
     workloads = (Workload("shop", "StatefulSet", "db", 3),)
-    move = Move("gone", completed, workloads, canary=canary, completed=completed)
+    move = VerificationRecord("gone", completed, workloads, canary=canary, completed=completed)
     return where(idle(), pool(verifying=to_annotation(move)))
 
 

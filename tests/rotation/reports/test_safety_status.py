@@ -10,7 +10,7 @@ import pytest
 
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety, Window
-from hooks.rotation.model.records import DriftProbe, Move
+from hooks.rotation.model.records import DriftProbe, VerificationRecord
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import MAX_MESSAGE_LENGTH, PreviousCondition
 from hooks.rotation.reports.status import Phase, PolicyStatus, status_of
@@ -89,11 +89,14 @@ def test_long_names_in_the_annotations_are_cut_to_what_the_crd_accepts() -> None
     [
         (with_lane(POOL, verifying=HALT.move), (Phase.IDLE, 1, None)),
         (with_lane(POOL, verifying=CANARY), (Phase.IDLE, 1, "api-x7k2p")),
-        (with_lane(POOL, anchor="api-x7k2p", moving=CANARY), (Phase.SURGING, 0, "api-x7k2p")),
+        (with_lane(POOL, anchor="api-x7k2p", to_verify=CANARY), (Phase.SURGING, 0, "api-x7k2p")),
         # A verified rotation keeps its record until the cooldown ends.
-        (with_lane(POOL, verifying=Move("api-x7k2p", EARLIER)), (Phase.IDLE, 0, None)),
+        (
+            with_lane(POOL, verifying=VerificationRecord("api-x7k2p", EARLIER)),
+            (Phase.IDLE, 0, None),
+        ),
         # An older release ends a rotation without removing the record.
-        (with_lane(POOL, moving=CANARY), (Phase.IDLE, 0, None)),
+        (with_lane(POOL, to_verify=CANARY), (Phase.IDLE, 0, None)),
     ],
 )
 def test_a_verification_and_a_canary_are_shown_beside_the_phase(

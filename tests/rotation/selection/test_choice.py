@@ -18,7 +18,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.selection.choice import choose
 from hooks.rotation.selection.search import Ignore, Selection
 from tests.rotation.health.objects import LAST_WEEK, NOW, claim, pod, reader_of
-from tests.rotation.steps.views import view_of
+from tests.rotation.upkeep.views import view_of
 
 POLICY = replace(DEFAULT_POLICY, windows=(Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60),))
 METACONTROLLER = pod("mc-0", "a", labels={"app": "mc", names.APP_NAME_LABEL: "metacontroller"})

@@ -13,7 +13,7 @@ from hooks.rotation.checks.capacity_checks import annotations_have_room
 from hooks.rotation.model.lane import Mode, lane_key
 from hooks.rotation.model.pods import Controller
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Failures, Revision
+from hooks.rotation.model.records import FailedRotations, Revision
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.annotations import record_rotation_start, reserve_workloads
 from hooks.rotation.state.records import to_annotation
@@ -52,18 +52,18 @@ def test_fifty_lanes_start_only_as_far_as_their_records_fit(
         candidate = _candidate(annotations, lane, workloads, length)
         if annotations_have_room(candidate) is not None:
             break
-        assert candidate.move is not None
-        assert len(candidate.move.workloads) == workloads
+        assert candidate.to_verify is not None
+        assert len(candidate.to_verify.workloads) == workloads
         own = candidate.situation.lane
         changes = record_rotation_start(own, candidate.claim, Mode.SURGE, NOW)
         changes |= reserve_workloads(own, candidate.workloads)
         # The record is largest when the successor and all times have been added to it.
         move = replace(
-            candidate.move, new=REVISION, successor="x" * 63, completed=NOW, recovered=NOW
+            candidate.to_verify, new=REVISION, successor="x" * 63, completed=NOW, recovered=NOW
         )
         moves.append(move)
         changes[names.MOVING] = to_annotation(move)
         annotations |= {lane_key(lane, key): text for key, text in changes.items() if text}
-    annotations[names.VERIFICATION_FAILED] = to_annotation(Failures(1, NOW, moves[0]))
+    annotations[names.VERIFICATION_FAILED] = to_annotation(FailedRotations(1, NOW, moves[0]))
     assert len(moves) >= fewest_lanes
     assert sum(len(key) + len(text) for key, text in annotations.items()) < LIMIT

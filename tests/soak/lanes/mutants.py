@@ -72,7 +72,7 @@ BROKEN_PROMISES = (
                 "None",
             ),
             Substitution(
-                "hooks/rotation/steps/verify/context.py", "in self.move.workloads:", "in ():"
+                "hooks/rotation/upkeep/verify/context.py", "in self.record.workloads:", "in ():"
             ),
         ),
     ),

@@ -21,7 +21,7 @@ from hooks.rotation.checks.failing_pods import (
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health, workload_of
 from hooks.rotation.health.evidence import new_claims, successor_claim
-from hooks.rotation.health.moved_pods import Failure, first_and_last, steady_pods
+from hooks.rotation.health.moved_pods import FailingPod, first_and_last, steady_pods
 from hooks.rotation.health.recovery import is_newer, quote_pod
 from hooks.rotation.health.versions import joined_versions, version_hashes
 from hooks.rotation.model.decision import POLL_DELAY, Decision, Step, Upkeep
@@ -29,12 +29,19 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import NOTHING_WATCHED, Broken, Failures, Move, Watch, Workload
+from hooks.rotation.model.records import (
+    NOTHING_WATCHED,
+    Broken,
+    FailedRotations,
+    VerificationRecord,
+    Watch,
+    Workload,
+)
 from hooks.rotation.model.verification import FinishedRotation
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import event_about, event_name, with_period
-from hooks.rotation.steps.halt import first_deadline
-from hooks.rotation.steps.verify.review import Review
+from hooks.rotation.upkeep.halt import first_deadline
+from hooks.rotation.upkeep.verify.review import Review
 
 _MAX_AGE: Final = timedelta(days=8)
 """How long a rotation is watched at most. That reaches the next window of a weekly schedule."""
@@ -52,7 +59,7 @@ class WatchReview:
 
     watch: Watch
     """The record to store."""
-    halt: Failures | None = None
+    halt: FailedRotations | None = None
     """The failed rotations, if the moved Pods show that the new nodes are faulty."""
     upkeep: Upkeep = field(default_factory=Upkeep)
 
@@ -100,17 +107,19 @@ def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Bro
     suspects = {each.claim for each in suspected}
     stored = view.pool.watch
     by_claim = {each.claim: each for each in stored.rotations}
-    for move in review.judged:
-        if move.changes_revision or move.claim in suspects:
-            by_claim[move.claim] = _to_watch(view, move, by_claim.get(move.claim))
+    for record in review.judged:
+        if record.changes_revision or record.claim in suspects:
+            by_claim[record.claim] = _to_watch(view, record, by_claim.get(record.claim))
     # A release without the watch has recorded only the broken workloads, which must not be forgotten.
     unwatched = [each for each in suspected if each.claim not in by_claim]
     if review.setbacks:
-        failed = review.setbacks[0].move
+        failed = review.setbacks[0].record
         revision = failed.new or failed.old
         for each in unwatched[-_MAX_FAILING:]:
-            move = Move(each.claim, each.started, (each.workload,), old=revision, new=revision)
-            by_claim[each.claim] = _to_watch(view, move, by_claim.get(each.claim))
+            record = VerificationRecord(
+                each.claim, each.started, (each.workload,), old=revision, new=revision
+            )
+            by_claim[each.claim] = _to_watch(view, record, by_claim.get(each.claim))
     rotations = [each for each in by_claim.values() if _is_worth_watching(view, each, suspects)]
     rotations.sort(key=lambda each: (each.started, each.claim))
     failing = [e for e in rotations if e.claim in stored.failing or e.claim in suspects]
@@ -122,42 +131,44 @@ def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Bro
     )
 
 
-def _to_watch(view: View, move: Move, earlier: Move | None) -> Move:
+def _to_watch(
+    view: View, record: VerificationRecord, earlier: VerificationRecord | None
+) -> VerificationRecord:
     """Return what the watch stores about a rotation. ``earlier`` is from its previous verdict, if any."""
     try:
-        moved = _moved_to_new_nodes(view, move)
+        moved = _moved_to_new_nodes(view, record)
     except ReadError:
         # What the rotation has recorded is less exact, but keeps the successor under watch.
-        hosts = [move.successor]
-        versions = move.versions
+        hosts = [record.successor]
+        versions = record.versions
     else:
         # The node of a Pod that is not Ready goes first, so that it is watched even among many nodes.
         counts = Counter(pod.node_name for pod in moved)
         unready = {pod.node_name for pod in moved if not pod.ready}
         hosts = sorted(counts, key=lambda node: (node not in unready, -counts[node], node))
-        versions = version_hashes(_first_of_each_workload(steady_pods(move, moved)))
+        versions = version_hashes(_first_of_each_workload(steady_pods(record, moved)))
     if earlier is not None:
         hosts = list(dict.fromkeys((*earlier.hosts, *hosts)))
         versions = joined_versions((*earlier.versions.split(","), *versions.split(",")))
     return replace(
-        FinishedRotation.of(move).to_record(),
-        startups=move.startups,
+        FinishedRotation.of(record).to_record(),
+        startups=record.startups,
         versions=versions,
         hosts=tuple(hosts[:_MAX_HOSTS]),
     )
 
 
-def _moved_to_new_nodes(view: View, move: Move) -> list[Pod]:
+def _moved_to_new_nodes(view: View, record: VerificationRecord) -> list[Pod]:
     """Return the Pods that were created since the rotation started, and that are on new nodes."""
-    new_nodes = {claim.node_name for claim in new_claims(view.obs.claims, move)} - {""}
+    new_nodes = {claim.node_name for claim in new_claims(view.obs.claims, record)} - {""}
     pods: dict[str, Pod] = {}
-    for workload in move.workloads:
+    for workload in record.workloads:
         health = read_health(view.reader, workload)
         # The Pods of a large workload are not listed, so those on the successor stand for all.
-        is_large = health.size > 0 and not health.pods and move.successor
-        for pod in view.reader.pods_on(move.successor) if is_large else health.pods:
+        is_large = health.size > 0 and not health.pods and record.successor
+        for pod in view.reader.pods_on(record.successor) if is_large else health.pods:
             pods[pod.key] = pod
-    return [p for p in pods.values() if p.node_name in new_nodes and is_newer(p, move.started)]
+    return [p for p in pods.values() if p.node_name in new_nodes and is_newer(p, record.started)]
 
 
 def _first_of_each_workload(pods: Sequence[Pod]) -> list[Pod]:
@@ -169,7 +180,7 @@ def _first_of_each_workload(pods: Sequence[Pod]) -> list[Pod]:
     return list(first.values())
 
 
-def _is_worth_watching(view: View, rotation: Move, suspects: Container[str]) -> bool:
+def _is_worth_watching(view: View, rotation: VerificationRecord, suspects: Container[str]) -> bool:
     claims = [claim for claim in view.obs.claims if not claim.deleting]
     if view.now - rotation.started > _MAX_AGE:
         return False
@@ -186,13 +197,13 @@ def _is_worth_watching(view: View, rotation: Move, suspects: Container[str]) -> 
 # --- The reports. ---
 
 
-def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
+def _failures_of(view: View, evidence: Sequence[FailingPod]) -> FailedRotations:
     """Return the record of the halt for the failures that together show that the new nodes are faulty."""
     first = min((each.rotation for each in evidence), key=lambda rotation: rotation.started)
     last = max(evidence, key=lambda each: each.rotation.started)
     workloads = {each.workload.identity: each.workload for each in evidence}
     wanted = (_with_ready_target(view, each, first.started) for each in workloads.values())
-    move = replace(
+    record = replace(
         FinishedRotation.of(last.rotation).to_record(),
         workloads=tuple(wanted),
         successor=last.pod.node_name,
@@ -201,11 +212,11 @@ def _failures_of(view: View, evidence: Sequence[Failure]) -> Failures:
         # The old node of a later rotation may already have had the bad image.
         old=first.old,
     )
-    claim = successor_claim(view.obs.claims, move)
-    return Failures(
+    claim = successor_claim(view.obs.claims, record)
+    return FailedRotations(
         count=len({each.rotation.claim for each in evidence}),
         at=view.now.replace(microsecond=0),
-        move=move,
+        move=record,
         instance_type="" if claim is None else claim.instance_type,
         deadline=first_deadline(view),
         cause=quote_pod(last.pod),
@@ -221,7 +232,7 @@ def _with_ready_target(view: View, workload: Workload, started: datetime) -> Wor
     return workload._replace(ready=max(health.size - hung, 1))
 
 
-def _failure_event(view: View, failure: Failure) -> EmitEvent:
+def _failure_event(view: View, failure: FailingPod) -> EmitEvent:
     reason = Reason.MOVED_PODS_FAILING
     # A later report of the same Pod can quote more, such as the second crash.
     is_lasting = str(failure.lasting_from <= view.now)

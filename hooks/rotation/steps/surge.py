@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.checks.canary import plan_move
+from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.pre_delete import read_claim_of_node
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import (
@@ -54,7 +54,6 @@ from hooks.rotation.state.annotations import (
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_on
 from hooks.rotation.steps.deregistration import advance_deregistration
-from hooks.rotation.steps.move_permissions import check_permissions
 from hooks.rotation.steps.placeholder import (
     desired_placeholder,
     larger_node_deadline,
@@ -72,6 +71,7 @@ from hooks.rotation.steps.protect import (
 from hooks.rotation.steps.rounds import record_round_size, round_deadline
 from hooks.rotation.steps.spread import record_relaxed_spread, spread_deadline
 from hooks.rotation.successor.node_fit import AvoidReason
+from hooks.rotation.upkeep.move_permissions import check_permissions
 
 
 def await_successor(rotation: GovernedRotation) -> Decision:
@@ -213,7 +213,7 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
     successor = (
         None if host is None else read_claim_of_node(rotation.reader, host, rotation.successor)
     )
-    move = plan_move(
+    move = plan_verification(
         view.obs, rotation.reader, rotation.policy, rotation.claim, Mode.SURGE, successor
     )
     if move is not None or names.MOVING in rotation.lane.leftovers:

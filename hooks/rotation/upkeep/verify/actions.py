@@ -16,15 +16,15 @@ from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep, delay_unt
 from hooks.rotation.model.durations import SECOND, add_clamped, elapsed, format_go_duration
 from hooks.rotation.model.reader import ListTooLongError, ReadError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verification import Recovering, Soaking, Verified
 from hooks.rotation.policy.schedule import is_overdue
 from hooks.rotation.reports.events import with_period
-from hooks.rotation.reports.safety_events import move_event
+from hooks.rotation.reports.safety_events import verification_event
 from hooks.rotation.state.records import blocks_lane, to_annotation
-from hooks.rotation.steps.verify.context import AnyVerification, PendingVerification, Verification
-from hooks.rotation.steps.verify.review import Review, Setback
-from hooks.rotation.steps.verify.watch import begin_watching
+from hooks.rotation.upkeep.verify.context import AnyVerification, PendingVerification, Verification
+from hooks.rotation.upkeep.verify.last_verified import begin_watching
+from hooks.rotation.upkeep.verify.review import Review, Setback
 
 _SHORT_OUTAGE: Final = POLL_DELAY * 6
 """How long after a rotation a failed read needs no Event."""
@@ -35,7 +35,7 @@ _SHORT_OUTAGE: Final = POLL_DELAY * 6
 
 def fail_for_successor(verification: AnyVerification) -> Review:
     """Fail the verification, because the successor with an unproven revision is NotReady."""
-    return _end_with(verification, Setback(verification.move_with_successor, blames_nodes=True))
+    return _end_with(verification, Setback(verification.record_with_successor, blames_nodes=True))
 
 
 def end_with_broken_workloads(verification: PendingVerification, setback: Setback) -> Review:
@@ -52,9 +52,9 @@ def _end_with(verification: AnyVerification, setback: Setback) -> Review:
     changes: dict[str, str | None] = {verification.key: None}
     # The same rotation must not fail again through the watch on its successor.
     watched = verification.view.pool.last_verified
-    if watched is not None and watched.claim == setback.move.claim:
+    if watched is not None and watched.claim == setback.record.claim:
         changes[names.LAST_VERIFIED] = None
-    return Review(Upkeep(changes), (setback,), judged=(verification.move_with_successor,))
+    return Review(Upkeep(changes), (setback,), judged=(verification.record_with_successor,))
 
 
 # --- Actions that keep waiting for workloads. ---
@@ -62,33 +62,35 @@ def _end_with(verification: AnyVerification, setback: Setback) -> Review:
 
 def keep_lane_of_broken(verification: PendingVerification, setback: Setback) -> Review:
     """Report the broken workloads and keep waiting, because no halt will stop the next Recreate."""
-    return _wait_for(verification, setback.move.workloads[0]) + Review(setbacks=(setback,))
+    return _wait_for(verification, setback.record.workloads[0]) + Review(setbacks=(setback,))
 
 
 def report_some_broken(verification: PendingVerification, setback: Setback) -> Review:
     """Report the workloads that have not recovered in time, and keep waiting for the slower ones."""
     waiting = await_workloads(verification)
-    return waiting + continue_without(verification.key, verification.move, setback)
+    return waiting + continue_without(verification.key, verification.record, setback)
 
 
-def continue_without(key: str, move: Move, setback: Setback) -> Review:
-    """Report the setback, and keep only the other workloads of ``move`` in the annotation ``key``."""
-    rest = tuple(each for each in move.workloads if each not in setback.move.workloads)
-    record = to_annotation(replace(move, workloads=rest)) if rest else None
-    return Review(Upkeep({key: record}), (setback,), judged=(setback.move,))
+def continue_without(key: str, rotation: VerificationRecord, setback: Setback) -> Review:
+    """Report the setback, and keep only the other workloads of ``rotation`` in the annotation ``key``."""
+    rest = tuple(each for each in rotation.workloads if each not in setback.record.workloads)
+    record = to_annotation(replace(rotation, workloads=rest)) if rest else None
+    return Review(Upkeep({key: record}), (setback,), judged=(setback.record,))
 
 
 def free_lane(verification: Verification[Recovering]) -> Review:
     """Let other rotations start, because only workloads that are known to start slowly are awaited."""
-    move = verification.move
+    record = verification.record
     workload = verification.awaited[0]
-    took = format_go_duration(startup_allowance(move, workload) / 2)
+    took = format_go_duration(startup_allowance(record, workload) / 2)
     note = (
-        f"{workload.title} is still starting after the rotation of NodeClaim {move.claim}. Its Pod"
+        f"{workload.title} is still starting after the rotation of NodeClaim {record.claim}. Its Pod"
         f" needed {took} the last time. noderotation continues with nodes that share no workload"
         " with the rotated node."
     )
-    event = move_event(verification.view.pool, move, names.ROTATION_WAITING, note, verification.now)
+    event = verification_event(
+        verification.view.pool, record, names.ROTATION_WAITING, note, verification.now
+    )
     phase = replace(verification.phase, waiting=True)
     changes = {verification.key: to_annotation(phase.to_record())}
     return await_workloads(verification) + Review(Upkeep(changes, writes=(event,)))
@@ -96,7 +98,7 @@ def free_lane(verification: Verification[Recovering]) -> Review:
 
 def relapse(verification: Verification[Soaking]) -> Review:
     """Go back to ``Recovering``, so that a crash-looping Pod cannot pass the soak between two crashes."""
-    phase = replace(Recovering.of(verification.move), relapsed=True)
+    phase = replace(Recovering.of(verification.record), relapsed=True)
     changes = {verification.key: to_annotation(phase.to_record())}
     return await_workloads(verification) + Review(Upkeep(changes))
 
@@ -116,7 +118,7 @@ def await_api_server(verification: AnyVerification, error: ReadError) -> Review:
     """Keep the lane taken, even beyond ``recoveryTimeout``, because a read has failed."""
     note = (
         "The next rotation waits, because noderotation cannot check whether the "
-        f"workloads evicted from NodeClaim {verification.move.claim} have recovered. The error is: "
+        f"workloads evicted from NodeClaim {verification.record.claim} have recovered. The error is: "
         f"{with_period(str(error))} If the problem persists, check the API server and "
         "noderotation's RBAC permissions."
     )
@@ -125,12 +127,14 @@ def await_api_server(verification: AnyVerification, error: ReadError) -> Review:
 
 
 def _wait_for(verification: AnyVerification, workload: Workload) -> Review:
-    move = verification.move
+    record = verification.record
     note = (
         f"noderotation is waiting for {workload.title} to recover. It has fewer Ready Pods"
-        f" than before the rotation of NodeClaim {move.claim}."
+        f" than before the rotation of NodeClaim {record.claim}."
     )
-    if move.surge or not is_overdue(verification.policy, verification.completed, verification.now):
+    if record.surge or not is_overdue(
+        verification.policy, verification.completed, verification.now
+    ):
         return _wait(verification, Reason.AWAITING_REPLACEMENT, note, warn=False)
     # Without a surge, no new node has been seen to work, so a long wait needs the user's attention.
     unready = []
@@ -143,11 +147,13 @@ def _wait_for(verification: AnyVerification, workload: Workload) -> Review:
 
 
 def _wait(verification: AnyVerification, reason: Reason, note: str, *, warn: bool) -> Review:
-    move = verification.move
+    record = verification.record
     now = verification.now
-    fields = (("nodeclaim", move.claim), ("reason", reason.value), ("detail", note))
-    line = LogLine("verification waits", fields, on_change=True, about=move.claim, warning=warn)
-    events = (move_event(verification.view.pool, move, reason, note, now),) if warn else ()
+    fields = (("nodeclaim", record.claim), ("reason", reason.value), ("detail", note))
+    line = LogLine("verification waits", fields, on_change=True, about=record.claim, warning=warn)
+    events = (
+        (verification_event(verification.view.pool, record, reason, note, now),) if warn else ()
+    )
     # Changes to Pods cause no sync. Most Pods are Ready soon, so look often at first.
     delay = min(max(elapsed(verification.completed, now) / 5, SECOND), POLL_DELAY)
     return Review(Upkeep(reports=(line,), events=events, resync_after=delay))
@@ -159,14 +165,14 @@ def _wait(verification: AnyVerification, reason: Reason, note: str, *, warn: boo
 def soak(verification: PendingVerification) -> Review:
     """Enter ``Soaking`` or stay there, because the changed revision is not proven yet."""
     now = verification.now
-    phase = Soaking.of(verification.move_with_successor, verification.recovered)
+    phase = Soaking.of(verification.record_with_successor, verification.recovered)
     delay = delay_until_next_sync(now, verification.soak_end, now + POLL_DELAY * 2)
     return Review(_store(verification, phase.to_record()) + Upkeep(resync_after=delay))
 
 
 def pass_verification(verification: PendingVerification) -> Review:
     """Enter ``Verified``, and begin to watch the successor if its revision was unproven."""
-    record = Verified.of(verification.move_with_successor).to_record()
+    record = Verified.of(verification.record_with_successor).to_record()
     took = format_go_duration(elapsed(verification.completed, verification.now))
     fields = (("nodeclaim", record.claim), ("took", took))
     line = LogLine("rotation verified", fields, on_change=True, about=record.claim, change_key="1")
@@ -176,14 +182,14 @@ def pass_verification(verification: PendingVerification) -> Review:
         + Upkeep(reports=(line,))
     )
     succeeded = verification.proof is not None and not _has_had_a_setback(verification)
-    judged = (verification.move_with_successor,)
+    judged = (verification.record_with_successor,)
     return Review(upkeep, succeeded=succeeded, verified=record, judged=judged)
 
 
 def _has_had_a_setback(verification: AnyVerification) -> bool:
     """Return whether the rotation has broken a workload that its record no longer lists."""
     pool = verification.view.pool
-    claim = verification.move.claim
+    claim = verification.record.claim
     if pool.failures is not None and pool.failures.move.claim == claim:
         return True
     return any(each.claim == claim for each in pool.unrecovered.broken)
@@ -191,15 +197,15 @@ def _has_had_a_setback(verification: AnyVerification) -> bool:
 
 def cool_down(verification: Verification[Verified]) -> Review:
     """Keep the successor protected until the cooldown has ended, and then remove the record."""
-    return Review(_store(verification, verification.move))
+    return Review(_store(verification, verification.record))
 
 
-def _store(verification: AnyVerification, record: Move) -> Upkeep:
+def _store(verification: AnyVerification, record: VerificationRecord) -> Upkeep:
     """Return the change that stores the record, or removes it if it has no effect any more."""
     policy = verification.policy
     cooldown_end = add_clamped(verification.completed, policy.cooldown_after)
     protects_successor = policy.safety.enforce and record.surge and verification.now < cooldown_end
     if not protects_successor and not blocks_lane(record, policy):
         return Upkeep({verification.key: None})
-    changes = {} if record == verification.move else {verification.key: to_annotation(record)}
+    changes = {} if record == verification.record else {verification.key: to_annotation(record)}
     return Upkeep(changes, resync_after=delay_until_next_sync(verification.now, cooldown_end))

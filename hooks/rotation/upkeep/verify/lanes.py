@@ -1,7 +1,7 @@
 """Reviews the verifications of all lanes together, because they share one count of failures.
 
 A verification begins when the old NodeClaim is gone, and is stored in the lane's ``verifying`` annotation.
-:mod:`hooks.rotation.steps.setbacks` keeps the count.
+:mod:`hooks.rotation.upkeep.setbacks` keeps the count.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from hooks.rotation.model.lane import lane_key
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.verify.long_drain import review_long_drain
-from hooks.rotation.steps.verify.review import Review
-from hooks.rotation.steps.verify.table import review_verification
-from hooks.rotation.steps.verify.watch import with_watch
+from hooks.rotation.upkeep.verify.last_verified import with_watch
+from hooks.rotation.upkeep.verify.long_drain import review_long_drain
+from hooks.rotation.upkeep.verify.review import Review
+from hooks.rotation.upkeep.verify.table import review_verification
 
 _NO_POLICY: Final = Policy("", Selector(), (), cooldown_after=ZERO)
 """The settings by which a verification ends if no valid RotationPolicy applies any more."""
@@ -57,11 +57,11 @@ def _verify_at_once(view: View, policy: Policy) -> Review:
     That saves a sync, because Pods are usually Ready again before the old instance has terminated. Any
     other result is left to the next sync, which finds the ``verifying`` annotation in its request.
     """
-    moving = view.lane.moving
+    moving = view.lane.to_verify
     if moving is None or moving.canary or not moving.surge:
         return Review()
-    move = replace(moving, completed=view.now.replace(microsecond=0))
-    review = review_verification(view, policy, view.lane, move)
+    record = replace(moving, completed=view.now.replace(microsecond=0))
+    review = review_verification(view, policy, view.lane, record)
     if review.verified is None:
         return Review()
     # The record is stored even without a cooldown, because the successor still has its markers.

@@ -14,12 +14,12 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import Broken, Move, Watch, Workload
-from hooks.rotation.steps.verify.review import Review, Setback
-from hooks.rotation.steps.watch import WatchReview, review_watch
+from hooks.rotation.model.records import Broken, VerificationRecord, Watch, Workload
+from hooks.rotation.upkeep.verify.review import Review, Setback
+from hooks.rotation.upkeep.watch import WatchReview, review_watch
 from tests.rotation.health.moved import GOOD, NEW, STARTED, crashed, moved, rotation, stuck
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
-from tests.rotation.steps.views import view_of
+from tests.rotation.upkeep.views import view_of
 
 DB = Workload("shop", "StatefulSet", "db", 2)
 OLD = claim("old", revision=GOOD)
@@ -30,7 +30,7 @@ JUDGED = rotation(hosts=(), workloads=(DB,))
 def reviewed(
     reader: Reader,
     watch: Watch | None = None,
-    judged: Move | None = None,
+    judged: VerificationRecord | None = None,
     *,
     old: Claim | None = OLD,
     step: Step = Step.IDLE,
@@ -93,7 +93,7 @@ def test_a_success_elsewhere_does_not_push_a_failing_rotation_out() -> None:
     ],
 )
 def test_a_rotation_is_watched_while_its_revision_is_rolled_out(
-    watched: Move, old: Claim | None, is_kept: bool
+    watched: VerificationRecord, old: Claim | None, is_kept: bool
 ) -> None:
     assert bool(reviewed(reader_of(), Watch((watched,)), old=old).watch.rotations) is is_kept
 

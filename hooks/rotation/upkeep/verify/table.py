@@ -15,7 +15,7 @@ from hooks.rotation.health.recovery import has_relapsed, startup_allowance
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verification import (
     Recovering,
     Soaking,
@@ -24,16 +24,16 @@ from hooks.rotation.model.verification import (
     phase_of,
 )
 from hooks.rotation.selection.candidates import is_pressed_for_time
-from hooks.rotation.steps.verify import actions
-from hooks.rotation.steps.verify.context import AnyVerification, PendingVerification, Verification
-from hooks.rotation.steps.verify.judge import (
+from hooks.rotation.state.lanes import may_wait_from
+from hooks.rotation.upkeep.verify import actions
+from hooks.rotation.upkeep.verify.context import AnyVerification, PendingVerification, Verification
+from hooks.rotation.upkeep.verify.judge import (
     judge_stall,
     stalls_on_canary,
     unproven_successor_has_failed,
 )
-from hooks.rotation.steps.verify.review import Review, Setback
-from hooks.rotation.steps.verify.successor import successor_is_not_ready
-from hooks.rotation.steps.waiting import may_wait_from
+from hooks.rotation.upkeep.verify.review import Review, Setback
+from hooks.rotation.upkeep.verify.successor import successor_is_not_ready
 
 PhaseT = TypeVar("PhaseT", bound=VerificationPhase)
 
@@ -73,10 +73,10 @@ def _always(_: AnyVerification) -> bool:
 
 def _successor_has_failed(verification: AnyVerification) -> bool:
     # The request includes the successor while it has its markers. That must do for a verified rotation.
-    is_in_request = verification.view.node_named(verification.move.successor) is not None
+    is_in_request = verification.view.node_named(verification.record.successor) is not None
     if isinstance(verification.phase, Verified) and not is_in_request:
         return False
-    return unproven_successor_has_failed(verification.view, verification.move)
+    return unproven_successor_has_failed(verification.view, verification.record)
 
 
 # --- Conditions for workloads whose time has run out. ---
@@ -92,7 +92,7 @@ def _broken_beside_slow_workloads(verification: PendingVerification) -> Setback 
 
 def _broken_without_a_halt(verification: PendingVerification) -> Setback | None:
     # With `workloadChecks: Warn` no halt follows, so Recreate would delete one node after another.
-    if verification.safety.enforce or verification.move.surge:
+    if verification.safety.enforce or verification.record.surge:
         return None
     setback = _broken_at_the_end(verification)
     if setback is None or not setback.on_new_nodes:
@@ -119,7 +119,7 @@ def _awaits_only_slow_workloads(verification: Verification[Recovering]) -> bool:
     if verification.now < may_wait_from(verification.policy, verification.completed):
         return False
     waited = verification.now - verification.completed
-    return all(waited < startup_allowance(verification.move, e) for e in verification.awaited)
+    return all(waited < startup_allowance(verification.record, e) for e in verification.awaited)
 
 
 def _pod_has_relapsed(verification: Verification[Soaking]) -> bool:
@@ -127,7 +127,7 @@ def _pod_has_relapsed(verification: Verification[Soaking]) -> bool:
         return False
     reader = verification.view.reader
     workload = verification.awaited[0]
-    return has_relapsed(reader, verification.move, workload, verification.phase.recovered)
+    return has_relapsed(reader, verification.record, workload, verification.phase.recovered)
 
 
 def _pod_has_stalled(verification: PendingVerification) -> bool:
@@ -135,7 +135,7 @@ def _pod_has_stalled(verification: PendingVerification) -> bool:
     if verification.phase.stalled or not verification.awaited:
         return False
     workload = verification.awaited[0]
-    return stalls_on_canary(verification.view, verification.safety, verification.move, workload)
+    return stalls_on_canary(verification.view, verification.safety, verification.record, workload)
 
 
 def _awaits_workloads(verification: PendingVerification) -> bool:
@@ -149,14 +149,14 @@ def _proof_finds_successor_not_ready(verification: PendingVerification) -> bool:
     # The request can still show the successor as Ready when the search for a proof finds it NotReady.
     if not verification.lacks_proof:
         return False
-    return successor_is_not_ready(verification.view, verification.move_with_successor)
+    return successor_is_not_ready(verification.view, verification.record_with_successor)
 
 
 def _recovered_only_elsewhere(verification: PendingVerification) -> Setback | None:
     # If another Pod runs on the revision, the stalled Pod had a fault of its own.
     if not verification.lacks_proof:
         return None
-    return judge_stall(verification.view, verification.safety, verification.move)
+    return judge_stall(verification.view, verification.safety, verification.record)
 
 
 def _must_soak(verification: PendingVerification) -> bool:
@@ -200,9 +200,11 @@ TABLE: Final[tuple[Row[Any] | SetbackRow[Any], ...]] = (
 )
 
 
-def review_verification(view: View, policy: Policy, lane: Lane, move: Move) -> Review:
-    """Return what the sync should change and report for ``move``, the lane's finished rotation."""
-    verification = Verification(view, policy, lane, move, phase_of(move))
+def review_verification(
+    view: View, policy: Policy, lane: Lane, record: VerificationRecord
+) -> Review:
+    """Return what the sync should change and report for ``record``, the lane's finished rotation."""
+    verification = Verification(view, policy, lane, record, phase_of(record))
     rows = (row for row in TABLE if isinstance(verification.phase, row.phases))
     reviews = (row.review(verification) for row in rows)
     try:

@@ -13,13 +13,13 @@ from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.verify.review import Review, Setback
-from hooks.rotation.steps.verify.successor import successor_has_failed
+from hooks.rotation.upkeep.verify.review import Review, Setback
+from hooks.rotation.upkeep.verify.successor import successor_has_failed
 
 
-def begin_watching(view: View, policy: Policy, verified: Move) -> Upkeep:
+def begin_watching(view: View, policy: Policy, verified: VerificationRecord) -> Upkeep:
     """Return the change that watches the successor of a rotation that has just been verified, if needed."""
     # Any node can fail. That says something only about a revision that has not been proven.
     if not verified.successor or not verified.tests_revision:
@@ -52,12 +52,12 @@ def with_watch(view: View, policy: Policy, decision: Decision, review: Review) -
     return review + Review(forget, (Setback(watched, blames_nodes=True),))
 
 
-def _end_of_watch(move: Move, policy: Policy) -> datetime:
-    return add_clamped(move.completed or move.started, policy.safety.recovery_timeout)
+def _end_of_watch(record: VerificationRecord, policy: Policy) -> datetime:
+    return add_clamped(record.completed or record.started, policy.safety.recovery_timeout)
 
 
-def _watch_is_over(view: View, policy: Policy, move: Move) -> bool:
-    return view.now >= _end_of_watch(move, policy) or not _has_more_to_rotate(view)
+def _watch_is_over(view: View, policy: Policy, record: VerificationRecord) -> bool:
+    return view.now >= _end_of_watch(record, policy) or not _has_more_to_rotate(view)
 
 
 def _has_more_to_rotate(view: View) -> bool:
@@ -71,9 +71,9 @@ def _has_more_to_rotate(view: View) -> bool:
     return any(claim_is_due(situation, claim) is None for claim in view.obs.claims)
 
 
-def _is_still_in_a_lane(view: View, watched: Move) -> bool:
-    moves = (lane.verifying for lane in view.pool.lanes if lane.verifying is not None)
-    return any(move.claim == watched.claim and move.tests_revision for move in moves)
+def _is_still_in_a_lane(view: View, watched: VerificationRecord) -> bool:
+    records = (lane.verifying for lane in view.pool.lanes if lane.verifying is not None)
+    return any(record.claim == watched.claim and record.tests_revision for record in records)
 
 
 def _leads_to_a_drain(view: View, decision: Decision) -> bool:

@@ -29,12 +29,12 @@ from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
-from hooks.rotation.model.records import Failures, Move, Workload
+from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted
-from hooks.rotation.steps.faulty_nodes import nodes_to_close
+from hooks.rotation.upkeep.faulty_nodes import nodes_to_close
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
@@ -50,7 +50,7 @@ class Evidence(StrEnum):
     NEW_REVISION_WORKS = "workloads run on a node with the changed image or template"
 
 
-def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
+def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep:
     """Return the changes that end the NodePool's halt, or that keep its record up to date."""
     try:
         evidence = _evidence_of_recovery(view, policy, failures)
@@ -72,7 +72,7 @@ def review_halt(view: View, policy: Policy, failures: Failures) -> Upkeep:
     return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
 
 
-def _resume(view: View, failures: Failures, evidence: Evidence) -> Upkeep:
+def _resume(view: View, failures: FailedRotations, evidence: Evidence) -> Upkeep:
     why = str(evidence)
     event = resumed_event(view.pool, failures, why, view.now)
     line = LogLine("rotations resumed", (("why", why),), once=event.name)
@@ -97,7 +97,7 @@ def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool
 # --- The trial. ---
 
 
-def _choose_trial(view: View, failures: Failures) -> str:
+def _choose_trial(view: View, failures: FailedRotations) -> str:
     """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
     # The trial's own drain removes the broken Pod, which must not take the trial away again.
     for lane in view.pool.active_lanes:
@@ -119,20 +119,20 @@ def runs_no_ready_workload(view: View, claim: Claim | None) -> bool:
     return not any(pod.ready and is_disrupted(pod) for pod in view.reader.pods_on(claim.node_name))
 
 
-def _drifted_hosts_of_broken_pods(view: View, move: Move) -> list[Claim]:
+def _drifted_hosts_of_broken_pods(view: View, record: VerificationRecord) -> list[Claim]:
     """Return the new NodeClaims that are Drifted, once for each moved Pod that fails there."""
-    drifted = {c.node_name: c for c in new_claims(view.obs.claims, move) if c.drifted}
+    drifted = {c.node_name: c for c in new_claims(view.obs.claims, record) if c.drifted}
     # Until the user changes the image or the template, no Pod needs to be read.
     if not drifted:
         return []
     hosts = []
-    for workload in move.workloads:
-        failing = [p for p in moved_pods(view.reader, move, workload) if is_failing(p, view.now)]
+    for workload in record.workloads:
+        failing = [p for p in moved_pods(view.reader, record, workload) if is_failing(p, view.now)]
         hosts += [drifted[pod.node_name] for pod in failing if pod.node_name in drifted]
     return hosts
 
 
-def _is_outdated(view: View, move: Move, claim: Claim) -> bool:
+def _is_outdated(view: View, record: VerificationRecord, claim: Claim) -> bool:
     """Return whether the NodePool's next node would differ from this new node."""
     # Karpenter's condition is the judge, because it compares hashes only within one hash version.
     if not claim.drifted:
@@ -141,39 +141,39 @@ def _is_outdated(view: View, move: Move, claim: Claim) -> bool:
     if claim.revision.nodepool_hash != view.pool.template_hash:
         return True
     # A node that was Drifted from its creation would be replaced by another such node, again and again.
-    if claim.node_name == move.successor:
-        return not move.drifted
+    if claim.node_name == record.successor:
+        return not record.drifted
     return not drifted_early(view.reader, claim)
 
 
 # --- The end of the halt. ---
 
 
-def _evidence_of_recovery(view: View, policy: Policy, failures: Failures) -> Evidence | None:
+def _evidence_of_recovery(view: View, policy: Policy, failures: FailedRotations) -> Evidence | None:
     """Return why the halt may end, or None if it must continue."""
-    move = failures.move
+    record = failures.move
     soak = policy.safety.canary_soak
-    for workload in move.workloads:
-        if is_still_broken(view.reader, workload, move.started):
+    for workload in record.workloads:
+        if is_still_broken(view.reader, workload, record.started):
             return None
         # A crash-looping Pod is Ready between two crashes.
         if may_be_crash_looping(
-            view.reader, move, workload, soak, view.now
+            view.reader, record, workload, soak, view.now
         ) or _may_not_have_failed_yet(view, failures, workload):
             return None
     # What has failed must be seen to work: a node if a node failed, and otherwise the workloads.
     if failures.node_failed and _new_nodes_stay_ready(view, policy, failures):
         return Evidence.NODE_STAYS_READY
-    if not failures.node_failed and _run_on_current_nodes(view, move):
+    if not failures.node_failed and _run_on_current_nodes(view, record):
         return Evidence.WORKLOADS_RECOVERED
     # The workloads were deleted or scaled down, or have moved to old nodes. None of that proves anything,
     # so only another revision can end the halt.
-    if _changed_revision_is_proven(view, policy, move):
+    if _changed_revision_is_proven(view, policy, record):
         return Evidence.NEW_REVISION_WORKS
     return None
 
 
-def _may_not_have_failed_yet(view: View, failures: Failures, workload: Workload) -> bool:
+def _may_not_have_failed_yet(view: View, failures: FailedRotations, workload: Workload) -> bool:
     """Return whether a moved Pod has been Ready for less than twice the time that the fault took to show."""
     # A Pod that a user has deleted is replaced by one that has never crashed.
     seconds = min(2 * failures.time_to_fail, _MAX_SECONDS_TO_OUTLAST)
@@ -183,43 +183,43 @@ def _may_not_have_failed_yet(view: View, failures: Failures, workload: Workload)
     return any(changed_after(p, since) for p in moved_pods(view.reader, failures.move, workload))
 
 
-def _changed_revision_is_proven(view: View, policy: Policy, move: Move) -> bool:
+def _changed_revision_is_proven(view: View, policy: Policy, record: VerificationRecord) -> bool:
     """Return whether the NodePool's next node will differ from the failed one, and is known to work."""
     revision = expected_revision(view.obs)
-    successor = successor_claim(view.obs.claims, move)
+    successor = successor_claim(view.obs.claims, record)
     # While the failed node exists, its Drifted condition shows whether anything has changed.
-    if successor is not None and not _is_outdated(view, move, successor):
+    if successor is not None and not _is_outdated(view, record, successor):
         return False
     # Afterwards only the stored revision is left to compare with.
-    if successor is None and revision == move.new:
+    if successor is None and revision == record.new:
         return False
     proof = proven_at(view.reader, view.obs.claims, revision, policy.safety.canary_soak, view.now)
     return proof is not None and proof <= view.now
 
 
-def _run_on_current_nodes(view: View, move: Move) -> bool:
+def _run_on_current_nodes(view: View, record: VerificationRecord) -> bool:
     """Return whether a moved Pod is Ready on a node that is like the nodes that Karpenter launches now."""
-    current = {c.node_name for c in view.obs.claims if not c.drifted or c.created >= move.started}
+    current = {c.node_name for c in view.obs.claims if not c.drifted or c.created >= record.started}
     # The successor is the node that was blamed, so a recovery there counts even if the node is Drifted.
-    current.add(move.successor)
-    for workload in move.workloads:
-        for pod in moved_pods(view.reader, move, workload):
+    current.add(record.successor)
+    for workload in record.workloads:
+        for pod in moved_pods(view.reader, record, workload):
             if pod.ready and pod.node_name in current:
                 return True
     return False
 
 
-def _new_nodes_stay_ready(view: View, policy: Policy, failures: Failures) -> bool:
+def _new_nodes_stay_ready(view: View, policy: Policy, failures: FailedRotations) -> bool:
     """Return whether the failed successor, or a node created since, has stayed Ready for long enough."""
-    move = failures.move
+    record = failures.move
     soak = policy.safety.canary_soak
-    successor = successor_claim(view.obs.claims, move)
-    witnesses = [c for c in view.obs.claims if c is successor or c.created >= move.started]
+    successor = successor_claim(view.obs.claims, record)
+    witnesses = [c for c in view.obs.claims if c is successor or c.created >= record.started]
     # The oldest nodes have had the most time to be Ready.
     witnesses.sort(key=lambda claim: (claim is not successor, claim.created))
     # If every new node fails after a few minutes, the workloads recover for a while on each of them. Another
     # node must therefore last for `canarySoak`, and for as long as the successor did.
-    time_to_failure = failures.at - move.started
+    time_to_failure = failures.at - record.started
     for claim in witnesses[:_MAX_NODES_TO_READ]:
         span = soak if claim is successor else max(soak, time_to_failure)
         if _has_been_ready(view, claim, span):

@@ -1,8 +1,8 @@
 """Records the workloads that rotations have broken, and counts the rotations that the new nodes have failed.
 
-A broken workload only blocks its own nodes. :mod:`hooks.rotation.steps.verify.judge` decides whether a
-rotation counts as failed, and :mod:`hooks.rotation.steps.watch` does so for several rotations together.
-:mod:`hooks.rotation.steps.halt` acts on the count.
+A broken workload only blocks its own nodes. :mod:`hooks.rotation.upkeep.verify.judge` decides whether a
+rotation counts as failed, and :mod:`hooks.rotation.upkeep.watch` does so for several rotations together.
+:mod:`hooks.rotation.upkeep.halt` acts on the count.
 """
 
 from __future__ import annotations
@@ -17,16 +17,22 @@ from hooks.rotation.context import View
 from hooks.rotation.health.evidence import successor_claim
 from hooks.rotation.model.decision import Decision, LogLine, Step, Upkeep
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import NOTHING_WATCHED, Broken, Failures, Unrecovered, Watch
+from hooks.rotation.model.records import (
+    NOTHING_WATCHED,
+    Broken,
+    FailedRotations,
+    Unrecovered,
+    Watch,
+)
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.events import event_name
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.halt import first_deadline, is_still_broken, review_halt
-from hooks.rotation.steps.verify.judge import counts_as_failure
-from hooks.rotation.steps.verify.review import Review, Setback
-from hooks.rotation.steps.watch import review_watch
+from hooks.rotation.upkeep.halt import first_deadline, is_still_broken, review_halt
+from hooks.rotation.upkeep.verify.judge import counts_as_failure
+from hooks.rotation.upkeep.verify.review import Review, Setback
+from hooks.rotation.upkeep.watch import review_watch
 
 _MAX_BROKEN: Final = 50
 """The number of broken workloads that a NodePool records. The oldest are forgotten first."""
@@ -53,7 +59,7 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
             upkeep += _report_failure(view, latest)
             failures = latest if failures is None else _add_failure(failures, latest)
         else:
-            event = not_recovered_event(view.pool, setback.move, setback.broken, view.now)
+            event = not_recovered_event(view.pool, setback.record, setback.broken, view.now)
             # Each verdict on the rotation's workloads gets its own Warning.
             name = event_name(event.name, setback.broken[0].workload.title)
             warnings += Upkeep(writes=(replace(event, name=name),))
@@ -77,7 +83,9 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     return upkeep + warnings + _store(view, halt, _cleared(broken), NOTHING_WATCHED)
 
 
-def _store(view: View, failures: Failures | None, broken: Sequence[Broken], watch: Watch) -> Upkeep:
+def _store(
+    view: View, failures: FailedRotations | None, broken: Sequence[Broken], watch: Watch
+) -> Upkeep:
     changes: dict[str, str | None] = {}
     unrecovered = Unrecovered(tuple(broken[-_MAX_BROKEN:]))
     if failures != view.pool.failures:
@@ -111,13 +119,13 @@ def _cleared(broken: Sequence[Broken]) -> list[Broken]:
     return [replace(each, suspect=False) for each in broken]
 
 
-def _failure_of(view: View, setback: Setback) -> Failures:
+def _failure_of(view: View, setback: Setback) -> FailedRotations:
     """Return the record of one failed rotation."""
-    successor = successor_claim(view.obs.claims, setback.move)
-    return Failures(
+    successor = successor_claim(view.obs.claims, setback.record)
+    return FailedRotations(
         count=1,
         at=view.now.replace(microsecond=0),
-        move=replace(setback.move, versions=""),
+        move=replace(setback.record, versions=""),
         node_failed=not setback.broken,
         instance_type="" if successor is None else successor.instance_type,
         deadline=first_deadline(view),
@@ -125,13 +133,13 @@ def _failure_of(view: View, setback: Setback) -> Failures:
     )
 
 
-def _add_failure(earlier: Failures, latest: Failures) -> Failures:
+def _add_failure(earlier: FailedRotations, latest: FailedRotations) -> FailedRotations:
     workloads = {each.identity: each for each in (*latest.move.workloads, *earlier.move.workloads)}
     # After a node's failure, the start measures that node's life, so an earlier start would be wrong.
     started = latest.move.started
     if not latest.node_failed:
         started = min(started, earlier.move.started)
-    move = replace(
+    record = replace(
         latest.move,
         workloads=tuple(workloads.values())[:_MAX_WORKLOADS],
         # The old node of a later failure may already have had the bad image.
@@ -143,11 +151,11 @@ def _add_failure(earlier: Failures, latest: Failures) -> Failures:
     if latest.move.claim == earlier.move.claim:
         count -= 1
     return replace(
-        latest, count=count, move=move, faulty=earlier.faulty, time_to_fail=earlier.time_to_fail
+        latest, count=count, move=record, faulty=earlier.faulty, time_to_fail=earlier.time_to_fail
     )
 
 
-def _report_failure(view: View, failure: Failures) -> Upkeep:
+def _report_failure(view: View, failure: FailedRotations) -> Upkeep:
     event = failed_verification_event(view.pool, failure, view.now)
     fields = (("nodeclaim", failure.move.claim), ("detail", event.note))
     line = LogLine("verification failed", fields, once=event.name, warning=True)

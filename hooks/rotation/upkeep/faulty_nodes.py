@@ -1,6 +1,6 @@
 """Closes the faulty new nodes of a halted NodePool, so that they break no further Pods.
 
-The record of the halt names these Nodes. :mod:`hooks.rotation.steps.closing` reopens a closed Node once the
+The record of the halt names these Nodes. :mod:`hooks.rotation.upkeep.closing` reopens a closed Node once the
 record no longer names it.
 """
 
@@ -18,7 +18,7 @@ from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Failures
+from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.model.writes import CloseNode
 from hooks.rotation.reports.closing_events import closed_events
 from hooks.rotation.selection.closing_checks import cache_key
@@ -29,16 +29,16 @@ _MAX_WORKLOADS: Final = 5
 _MAX_NODES: Final = 5
 
 
-def nodes_to_close(view: View, policy: Policy, failures: Failures) -> tuple[str, ...]:
+def nodes_to_close(view: View, policy: Policy, failures: FailedRotations) -> tuple[str, ...]:
     """Return the names of the new Nodes that have failed, as far as the NodePool can do without them."""
-    move = failures.move
-    failed = [*failures.faulty, move.successor] if failures.node_failed else [*failures.faulty]
-    for workload in move.workloads[:_MAX_WORKLOADS]:
+    record = failures.move
+    failed = [*failures.faulty, record.successor] if failures.node_failed else [*failures.faulty]
+    for workload in record.workloads[:_MAX_WORKLOADS]:
         # A Pod that a trial has moved needs its time to start on the corrected node.
-        patience = time_to_recover(move, policy.safety, workload)
-        pods = (p for p in moved_pods(view.reader, move, workload) if is_failing(p, view.now))
+        patience = time_to_recover(record, policy.safety, workload)
+        pods = (p for p in moved_pods(view.reader, record, workload) if is_failing(p, view.now))
         failed += sorted(p.node_name for p in pods if not is_newer(p, view.now - patience))
-    new = {claim.node_name: claim for claim in new_claims(view.obs.claims, move)}
+    new = {claim.node_name: claim for claim in new_claims(view.obs.claims, record)}
     claims = [new[name] for name in dict.fromkeys(failed) if name and name in new][:_MAX_NODES]
     governed = Governed(view.obs, policy)
     candidates = (governed.candidate(view.reader, claim, Mode.SURGE) for claim in claims)

@@ -7,19 +7,21 @@ import pytest
 from hooks import names
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.policy import DEFAULT_POLICY
-from hooks.rotation.model.records import Failures, Move, Revision
-from hooks.rotation.steps.halt import review_halt
+from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
+from hooks.rotation.upkeep.halt import review_halt
 from tests.rotation.health.objects import MINUTE, NOW, claim, reader_of
-from tests.rotation.steps.views import view_of
+from tests.rotation.upkeep.views import view_of
 
 STARTED = NOW - 60 * MINUTE
 NEW = Revision("ami-new")
-MOVE = Move("old", STARTED, old=Revision("ami-good"), new=NEW, successor="failed", canary=True)
+MOVE = VerificationRecord(
+    "old", STARTED, old=Revision("ami-good"), new=NEW, successor="failed", canary=True
+)
 
 
 def halt_ends(node: str, ready_for: int, failed_after: int) -> bool:
     """Return whether the halt ends when only ``node`` is Ready. The times are in minutes."""
-    failures = Failures(1, STARTED + failed_after * MINUTE, MOVE, node_failed=True)
+    failures = FailedRotations(1, STARTED + failed_after * MINUTE, MOVE, node_failed=True)
     reader = reader_of(nodes=[Node(node, ready=True, ready_since=NOW - ready_for * MINUTE)])
     claims = (claim(name, STARTED, revision=NEW) for name in ("failed", "another"))
     upkeep = review_halt(view_of(reader, *claims), DEFAULT_POLICY, failures)

@@ -2,7 +2,7 @@
 
 These are the rules by which one rotation alone leads to a halt. They change nothing themselves.
 :mod:`hooks.rotation.health.evidence` examines the single Pods for them, and
-:mod:`hooks.rotation.steps.setbacks` records their results.
+:mod:`hooks.rotation.upkeep.setbacks` records their results.
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ from hooks.rotation.health.recovery import (
     has_scaled_down,
     is_progressing,
     is_stuck,
-    pods_after_move,
+    pods_after_drain,
     quote_cause,
     time_to_recover,
 )
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.records import Broken, Failures, Move, Workload
-from hooks.rotation.steps.verify.review import Setback
-from hooks.rotation.steps.verify.successor import successor_has_failed, with_successor
+from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
+from hooks.rotation.upkeep.verify.review import Setback
+from hooks.rotation.upkeep.verify.successor import successor_has_failed, with_successor
 
 
-def counts_as_failure(setback: Setback, earlier: Failures | None) -> bool:
+def counts_as_failure(setback: Setback, earlier: FailedRotations | None) -> bool:
     """Return whether the setback is a failed verification, which counts towards ``failureThreshold``."""
     if setback.blames_nodes:
         return True
@@ -40,80 +40,82 @@ def counts_as_failure(setback: Setback, earlier: Failures | None) -> bool:
     return earlier is not None and any(each.suspect for each in setback.broken)
 
 
-def unproven_successor_has_failed(view: View, move: Move) -> bool:
+def unproven_successor_has_failed(view: View, record: VerificationRecord) -> bool:
     """Return whether the successor is NotReady, and that is evidence against its revision."""
     # Any node can fail. That says something only about a revision that has not been proven.
-    return move.tests_revision and successor_has_failed(view, move)
+    return record.tests_revision and successor_has_failed(view, record)
 
 
 def judge_overdue(
-    view: View, safety: Safety, record: Move, overdue: Sequence[Workload]
+    view: View, safety: Safety, record: VerificationRecord, overdue: Sequence[Workload]
 ) -> Setback | None:
     """Return what is broken among workloads whose time to recover has run out, or None if nothing is."""
     if not overdue:
         return None
     reader = view.reader
-    move = with_successor(view, safety, record)
-    broken = tuple(each for each in overdue if _is_broken(view, safety, move, each))
+    rotation = with_successor(view, safety, record)
+    broken = tuple(each for each in overdue if _is_broken(view, safety, rotation, each))
     if not broken:
         return None
-    on_new_node = any(fails_on_new_node(reader, view.obs.claims, move, each) for each in broken)
-    no_node = any(got_no_node(reader, move, each) for each in broken)
+    on_new_node = any(fails_on_new_node(reader, view.obs.claims, rotation, each) for each in broken)
+    no_node = any(got_no_node(reader, rotation, each) for each in broken)
     # A Pod that fails on a proven revision is more likely to have a fault of its own.
-    on_unproven_node = on_new_node and move.tests_revision
+    on_unproven_node = on_new_node and rotation.tests_revision
     return Setback(
         # The record of a failure awaits nothing, so it needs no times to wait.
-        replace(move, workloads=broken, startups=(), waiting=False),
+        replace(rotation, workloads=broken, startups=(), waiting=False),
         blames_nodes=on_unproven_node or no_node,
         broken=tuple(_describe(reader, record, each) for each in broken),
         on_new_nodes=on_new_node or no_node,
     )
 
 
-def _is_broken(view: View, safety: Safety, move: Move, workload: Workload) -> bool:
+def _is_broken(view: View, safety: Safety, record: VerificationRecord, workload: Workload) -> bool:
     """Return whether the rotation has broken a workload that still lacks Ready Pods."""
     # While a drain waits, a later rotation can move and break a workload that the drain has released.
     for each in view.pool.unrecovered.broken:
-        if each.workload.identity == workload.identity and each.started > move.started:
+        if each.workload.identity == workload.identity and each.started > record.started:
             return False
     # A custom controller does not say how many Pods it wants. By now it would have recreated them.
-    if has_scaled_down(view.reader, move, workload):
+    if has_scaled_down(view.reader, record, workload):
         return False
     # A rollout lacks a Ready Pod all the time, although each of its new Pods starts.
     recently = view.now - safety.recovery_timeout / 2
-    return not is_progressing(view.reader, move, workload, recently)
+    return not is_progressing(view.reader, record, workload, recently)
 
 
-def stalls_on_canary(view: View, safety: Safety, move: Move, workload: Workload) -> bool:
+def stalls_on_canary(
+    view: View, safety: Safety, record: VerificationRecord, workload: Workload
+) -> bool:
     """Return whether a Pod has failed on a canary's node for half of its workload's time to recover."""
     # Only a surge has a known node that can be blamed later, and only a changed revision is on trial.
-    if not (move.canary and move.surge and move.changes_revision):
+    if not (record.canary and record.surge and record.changes_revision):
         return False
     # The Pods of a Job come and go, so a Ready Pod on another node would not be this Pod's replacement.
     if workload.finite:
         return False
-    since = view.now - time_to_recover(move, safety, workload) / 2
-    if since < (move.completed or move.started):
+    since = view.now - time_to_recover(record, safety, workload) / 2
+    if since < (record.completed or record.started):
         return False
-    if not is_stuck(view.reader, move, workload, since):
+    if not is_stuck(view.reader, record, workload, since):
         return False
-    return fails_on_new_node(view.reader, view.obs.claims, move, workload)
+    return fails_on_new_node(view.reader, view.obs.claims, record, workload)
 
 
-def judge_stall(view: View, safety: Safety, record: Move) -> Setback | None:
+def judge_stall(view: View, safety: Safety, record: VerificationRecord) -> Setback | None:
     """Return the setback of a stalled workload that has recovered only by leaving the successor, or None."""
-    move = with_successor(view, safety, record)
-    stalled = next((each for each in move.workloads if each.title == move.stalled), None)
-    if stalled is None or not recovered_only_elsewhere(view.reader, move, stalled):
+    rotation = with_successor(view, safety, record)
+    stalled = next((each for each in rotation.workloads if each.title == rotation.stalled), None)
+    if stalled is None or not recovered_only_elsewhere(view.reader, rotation, stalled):
         return None
     cause = "A Pod stayed unready on that Node, and only a Pod on another node became Ready"
     broken = replace(_describe(view.reader, record, stalled), cause=cause)
-    return Setback(replace(move, workloads=(stalled,)), blames_nodes=True, broken=(broken,))
+    return Setback(replace(rotation, workloads=(stalled,)), blames_nodes=True, broken=(broken,))
 
 
-def _describe(reader: Reader, move: Move, workload: Workload) -> Broken:
-    pods = pods_after_move(reader, move, workload)
+def _describe(reader: Reader, record: VerificationRecord, workload: Workload) -> Broken:
+    pods = pods_after_drain(reader, record, workload)
     unready = [pod for pod in pods if not pod.ready]
-    is_explained = bool(unready) and all(has_own_fault(pod, move) for pod in unready)
+    is_explained = bool(unready) and all(has_own_fault(pod, record) for pod in unready)
     cause = quote_cause(reader, workload, pods)
-    return Broken(workload, move.claim, move.started, cause, suspect=not is_explained)
+    return Broken(workload, record.claim, record.started, cause, suspect=not is_explained)

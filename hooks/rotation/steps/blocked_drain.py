@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Final
+from datetime import datetime
 
 from hooks import names
 from hooks.rotation.checks.candidate import Situation
@@ -20,26 +19,18 @@ from hooks.rotation.health.evidence import lags_during_drain
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import Upkeep, delay_until_next_sync
-from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
-from hooks.rotation.model.records import Move
+from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.writes import UnprotectNode
 from hooks.rotation.reports.events import attempt_event
 from hooks.rotation.reports.stuck_drain import describe_blockers
 from hooks.rotation.selection.candidates import is_pressed_for_time
+from hooks.rotation.state.lanes import may_wait_from
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted, workloads_on
-
-MIN_TIME_IN_LANE: Final = timedelta(minutes=1)
-
-
-def may_wait_from(policy: Policy, since: datetime) -> datetime:
-    """Return from when a drain or a verification that began at ``since`` may count as waiting."""
-    # The next rotation then starts in another lane, which knows nothing of this lane's cooldown.
-    return add_clamped(since, max(policy.cooldown_after, MIN_TIME_IN_LANE))
 
 
 def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
@@ -57,8 +48,8 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
     with suppress(ReadError):
         if lane.reserved == lane.workloads:
             upkeep += _release_workloads(rotation, governed.policy, since)
-        if lane.is_waiting and lane.moving is not None and lane.moving.canary:
-            upkeep += _end_canary(rotation, governed.situation, lane.moving)
+        if lane.is_waiting and lane.to_verify is not None and lane.to_verify.canary:
+            upkeep += _end_canary(rotation, governed.situation, lane.to_verify)
     return upkeep
 
 
@@ -82,7 +73,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     pods = [pod for pod in remaining if is_disrupted(pod) or pod.deleting]
     if not pods:
         return Upkeep()
-    recovered = _have_recovered(reader, lane.moving)
+    recovered = _have_recovered(reader, lane.to_verify)
     # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
     settled = recovered and not any(pod.deleting for pod in pods)
     reserved = workloads_on(reader, claim.node_name) if recovered else lane.workloads
@@ -95,7 +86,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
         return Upkeep()
     effect = (
         "This rotation tests a new image or template, so other nodes still wait for it"
-        if lane.moving is not None and lane.moving.canary
+        if lane.to_verify is not None and lane.to_verify.canary
         else "noderotation continues with nodes that share no workload with those Pods"
     )
     note = (
@@ -106,7 +97,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     return Upkeep({names.WAITING: ",".join(sorted(reserved))}, writes=(event,))
 
 
-def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
+def _end_canary(rotation: Rotation, situation: Situation, record: VerificationRecord) -> Upkeep:
     """Let a canary whose drain waits stop blocking the NodePool, if it has broken nothing so far.
 
     That happens once its revision is proven, or when a node would otherwise expire. In the second case,
@@ -114,19 +105,21 @@ def _end_canary(rotation: Rotation, situation: Situation, move: Move) -> Upkeep:
     """
     reader = rotation.brief_reader
     now = rotation.now
-    if any(lags_during_drain(reader, situation.obs.claims, move, each) for each in move.workloads):
+    if any(
+        lags_during_drain(reader, situation.obs.claims, record, each) for each in record.workloads
+    ):
         return Upkeep()
     soak = situation.policy.safety.canary_soak
-    revision = move.new or expected_revision(situation.obs)
+    revision = record.new or expected_revision(situation.obs)
     proof = proven_at(reader, situation.obs.claims, revision, soak, now)
     proven = proof is not None and proof <= now
     if not proven and not is_pressed_for_time(situation):
         return Upkeep()
-    ended = replace(move, canary=False, proven=None if proven else False)
+    ended = replace(record, canary=False, proven=None if proven else False)
     return Upkeep({names.MOVING: to_annotation(ended)})
 
 
-def _have_recovered(reader: Reader, move: Move | None) -> bool:
-    return move is None or not any(
-        missing_pods(reader, workload, move.started) for workload in move.workloads
+def _have_recovered(reader: Reader, record: VerificationRecord | None) -> bool:
+    return record is None or not any(
+        missing_pods(reader, workload, record.started) for workload in record.workloads
     )

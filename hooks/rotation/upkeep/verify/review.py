@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from hooks.rotation.model.decision import Upkeep
-from hooks.rotation.model.records import Broken, Move
+from hooks.rotation.model.records import Broken, VerificationRecord
 
 
 @dataclass(frozen=True, slots=True)
 class Setback:
     """A rotation after which workloads have not recovered, or whose successor has turned NotReady."""
 
-    move: Move
+    record: VerificationRecord
     """The rotation. Its ``workloads`` are the affected ones."""
     blames_nodes: bool
     """Whether this rotation alone is evidence against the new nodes."""
@@ -30,9 +30,9 @@ class Review:
     setbacks: tuple[Setback, ...] = ()
     succeeded: bool = False
     """Whether a rotation has just shown that new nodes can run workloads."""
-    verified: Move | None = None
+    verified: VerificationRecord | None = None
     """The record of a rotation whose verification has just ended without a failure."""
-    judged: tuple[Move, ...] = ()
+    judged: tuple[VerificationRecord, ...] = ()
     """The rotations that have just passed or had a setback, with the workloads that the verdict covers."""
 
     def __add__(self, other: Review) -> Review:

@@ -7,14 +7,16 @@ from dataclasses import replace
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import DEFAULT_POLICY
-from hooks.rotation.model.records import Move, Revision, Workload
-from hooks.rotation.steps.verify.table import review_verification
+from hooks.rotation.model.records import Revision, VerificationRecord, Workload
+from hooks.rotation.upkeep.verify.table import review_verification
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
-from tests.rotation.steps.views import view_of
+from tests.rotation.upkeep.views import view_of
 
 STARTED = NOW - 30 * MINUTE
 DB = Workload("shop", "StatefulSet", "db", 2)
-RECREATED = Move("old", STARTED, (DB,), Revision("ami-good"), surge=False, completed=STARTED)
+RECREATED = VerificationRecord(
+    "old", STARTED, (DB,), Revision("ami-good"), surge=False, completed=STARTED
+)
 DOWN = [pod(f"db-{n}", "", ready=False, created=STARTED) for n in (1, 0)]
 
 
@@ -22,7 +24,7 @@ def named_successor(*claims: Claim) -> tuple[str, Revision | None]:
     """Return the Node and the revision that the failure of the rotation names."""
     view = view_of(reader_of(*DOWN, wanted={"db": 2}), *claims)
     (setback,) = review_verification(view, DEFAULT_POLICY, Lane(), RECREATED).setbacks
-    return setback.move.successor, setback.move.new
+    return setback.record.successor, setback.record.new
 
 
 def test_the_first_new_node_that_is_ready_counts_as_the_successor() -> None:

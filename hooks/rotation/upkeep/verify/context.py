@@ -16,12 +16,12 @@ from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.model.records import Move, Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verification import Recovering, Soaking, VerificationPhase
 from hooks.rotation.state.records import recovery_deadline
-from hooks.rotation.steps.verify.judge import judge_overdue
-from hooks.rotation.steps.verify.review import Setback
-from hooks.rotation.steps.verify.successor import with_successor
+from hooks.rotation.upkeep.verify.judge import judge_overdue
+from hooks.rotation.upkeep.verify.review import Setback
+from hooks.rotation.upkeep.verify.successor import with_successor
 
 Phase_co = TypeVar("Phase_co", bound=VerificationPhase, covariant=True)
 
@@ -29,27 +29,29 @@ Phase_co = TypeVar("Phase_co", bound=VerificationPhase, covariant=True)
 class Verification(Generic[Phase_co]):
     """The verification of one lane's last rotation, as one sync sees it."""
 
-    def __init__(self, view: View, policy: Policy, lane: Lane, move: Move, phase: Phase_co) -> None:
+    def __init__(
+        self, view: View, policy: Policy, lane: Lane, record: VerificationRecord, phase: Phase_co
+    ) -> None:
         self.view = view
         self.now = view.now
         self.policy = policy
         self.safety = policy.safety
         # The lane's `verifying` annotation: its key, the stored record, and that record's phase.
         self.key = lane_key(lane.number, names.VERIFYING)
-        self.move = move
+        self.record = record
         self.phase = phase
-        self.completed = move.completed or move.started
+        self.completed = record.completed or record.started
 
     @lazy
     def lagging(self) -> list[Workload]:
         """The workloads that lack Ready Pods. The list may end at the first one that still has time."""
         found = []
-        for workload in self.move.workloads:
-            if not missing_pods(self.view.reader, workload, self.move.started):
+        for workload in self.record.workloads:
+            if not missing_pods(self.view.reader, workload, self.record.started):
                 continue
             found.append(workload)
             # Unless some start slowly, all workloads have the same time. Reading more would change nothing.
-            if not self.move.startups and self._has_time(workload):
+            if not self.record.startups and self._has_time(workload):
                 break
         return found
 
@@ -59,7 +61,7 @@ class Verification(Generic[Phase_co]):
         return [each for each in self.lagging if self._has_time(each)]
 
     def _has_time(self, workload: Workload) -> bool:
-        deadline = recovery_deadline(self.move, self.safety, (workload,))
+        deadline = recovery_deadline(self.record, self.safety, (workload,))
         # The time to recover may have run out during the soak, without any fault of the workload.
         if isinstance(self.phase, Soaking):
             deadline = add_clamped(deadline, self.safety.canary_soak)
@@ -69,31 +71,33 @@ class Verification(Generic[Phase_co]):
     def overdue_setback(self) -> Setback | None:
         """What is broken among the lagging workloads that have run out of time, or None if nothing is."""
         overdue = [each for each in self.lagging if not self._has_time(each)]
-        return judge_overdue(self.view, self.safety, self.move, overdue)
+        return judge_overdue(self.view, self.safety, self.record, overdue)
 
     @lazy
-    def move_with_successor(self) -> Move:
+    def record_with_successor(self) -> VerificationRecord:
         """The record, with the first new node as its successor if the rotation had no surge."""
-        return with_successor(self.view, self.safety, self.move)
+        return with_successor(self.view, self.safety, self.record)
 
     @property
     def _needs_proof(self) -> bool:
         # A rotation without a surge could not know which revision it would get.
-        return self.safety.enforce and (self.move.canary or not self.move.surge)
+        return self.safety.enforce and (self.record.canary or not self.record.surge)
 
     @lazy
     def proof(self) -> datetime | None:
         """When the new revision was or will be proven. None if no Pod runs on it, or no proof is needed."""
         if not self._needs_proof:
             return None
-        revision = self.move_with_successor.new
+        revision = self.record_with_successor.new
         soak = self.safety.canary_soak
         return proven_at(self.view.reader, self.view.obs.claims, revision, soak, self.now)
 
     @property
     def lacks_proof(self) -> bool:
         """Whether the rotation tests a revision on which no Ready node runs a Ready workload Pod."""
-        return self._needs_proof and self.move_with_successor.tests_revision and self.proof is None
+        return (
+            self._needs_proof and self.record_with_successor.tests_revision and self.proof is None
+        )
 
     @property
     def recovered(self) -> datetime:
@@ -110,11 +114,11 @@ class Verification(Generic[Phase_co]):
         if self.proof is None:
             return self.now
         # A soak adds nothing if the old node had the same revision.
-        if not self.move_with_successor.changes_revision:
+        if not self.record_with_successor.changes_revision:
             return self.now
         soaked = add_clamped(self.recovered, self.safety.canary_soak)
         # After a relapse, a proof by some other Pod does not end the soak.
-        if self.move.relapsed:
+        if self.record.relapsed:
             return soaked
         return min(self.proof, soaked)
 

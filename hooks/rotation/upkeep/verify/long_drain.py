@@ -16,20 +16,20 @@ from hooks.rotation.health.recovery import is_stuck, time_to_recover
 from hooks.rotation.model.lane import Lane, lane_key
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Move, Workload
-from hooks.rotation.steps.verify.actions import continue_without
-from hooks.rotation.steps.verify.judge import judge_overdue
-from hooks.rotation.steps.verify.review import Review
+from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.upkeep.verify.actions import continue_without
+from hooks.rotation.upkeep.verify.judge import judge_overdue
+from hooks.rotation.upkeep.verify.review import Review
 
 
 def review_long_drain(view: View, safety: Safety, lane: Lane) -> Review:
     """Return the setback of the lane's drain, if that has outlasted ``recoveryTimeout`` and has one."""
-    move = lane.moving
-    if move is None or not lane.delete_decided:
+    record = lane.to_verify
+    if record is None or not lane.delete_decided:
         return Review()
     # Other rotations may move the workloads that a drain has released, unless they wait for it as a canary.
     has_released_workloads = lane.reserved != lane.workloads
-    if has_released_workloads and not move.canary:
+    if has_released_workloads and not record.canary:
         return Review()
     claim = view.claim_named(lane.anchor)
     if claim is None or claim.deleting_since is None:
@@ -37,28 +37,30 @@ def review_long_drain(view: View, safety: Safety, lane: Lane) -> Review:
     if view.now - claim.deleting_since < safety.recovery_timeout:
         return Review()
     # The evicted Pods are judged as if the rotation had ended when its drain began.
-    drained = replace(move, completed=claim.deleting_since)
+    drained = replace(record, completed=claim.deleting_since)
     with suppress(ReadError):
         stuck = _stuck_workloads(view, safety, drained, claim.node_name)
         setback = judge_overdue(view, safety, drained, stuck)
         if setback is not None:
             key = lane_key(lane.number, names.MOVING)
-            return continue_without(key, replace(move, completed=None), setback)
+            return continue_without(key, replace(record, completed=None), setback)
     return Review()
 
 
-def _stuck_workloads(view: View, safety: Safety, move: Move, old_node: str) -> list[Workload]:
+def _stuck_workloads(
+    view: View, safety: Safety, record: VerificationRecord, old_node: str
+) -> list[Workload]:
     """Return the workloads whose evicted Pods have had all their time to recover, and have not."""
     reader = view.reader
     leaving = [pod for pod in reader.pods_on(old_node) if pod.deleting]
     stuck = []
-    for workload in move.workloads:
+    for workload in record.workloads:
         # A controller may wait for its old Pod to stop before it creates the new one.
         if any(belongs_to(pod, workload) for pod in leaving):
             continue
-        if not lags_during_drain(reader, view.obs.claims, move, workload):
+        if not lags_during_drain(reader, view.obs.claims, record, workload):
             continue
         # A Pod that was evicted late in the drain gets its whole time too.
-        if is_stuck(reader, move, workload, view.now - time_to_recover(move, safety, workload)):
+        if is_stuck(reader, record, workload, view.now - time_to_recover(record, safety, workload)):
             stuck.append(workload)
     return stuck

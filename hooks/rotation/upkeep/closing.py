@@ -63,7 +63,7 @@ def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
     jobs = None if governed is None else governed.policy.jobs
     faulty = faulty_nodes(view.pool, view.governance.policy)
     closed = [node for node in view.obs.nodes if node.closed and node.name not in faulty]
-    # `hooks.rotation.steps.returns` reopens the Nodes that a move has closed.
+    # `hooks.rotation.upkeep.returns` reopens the Nodes that a move has closed.
     closed = [node for node in closed if node.closed_for is None]
     busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
     needed = closed or busy or (jobs is not None and jobs.close_before)
