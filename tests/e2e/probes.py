@@ -16,7 +16,7 @@ from http import HTTPStatus
 import requests
 
 from simulator.cluster.controllers import kubelets, podstatus
-from simulator.cluster.controllers.images import failed_pulls
+from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES, NodeImages, failed_pulls
 from simulator.verdict.queries import annotation, is_leaving
 from tests.e2e.api import Api, Object
 from tests.scenarios.faults import PROBED
@@ -25,8 +25,26 @@ _PERIOD = 0.5
 """The seconds between two searches for new Pods."""
 
 
+class Registry:
+    """A registry that can go down for all Nodes at once, without a change of the NodePool's template."""
+
+    HOST = "registry.example.com"
+
+    def __init__(self) -> None:
+        self.is_down = False
+        self._images = NodeImages()
+
+    def pull(self, pod: Object, node: Object) -> dict[str, str]:
+        """Pull the Pod's images into the Node's cache, and return the errors by container."""
+        if self.is_down:
+            annotations = {UNREACHABLE_REGISTRIES: self.HOST}
+            node = node | {"metadata": node["metadata"] | {"annotations": annotations}}
+        self._images.pull(pod, node)
+        return failed_pulls(pod, node, self._images.cached_on(node))
+
+
 @contextmanager
-def probing(api: Api, pool: str) -> Iterator[None]:
+def probing(api: Api, pool: str, registry: Registry | None = None) -> Iterator[None]:
     """Start each probed Pod of the pool that is bound to a Node, until the end of ``with``."""
     ending = threading.Event()
 
@@ -35,7 +53,7 @@ def probing(api: Api, pool: str) -> Iterator[None]:
         while not ending.wait(_PERIOD):
             for pod in api.find("Pod", **selectors):
                 if annotation(pod, PROBED) and pod["spec"].get("nodeName") and not is_leaving(pod):
-                    _start_unless_gone(api, pod)
+                    _start_unless_gone(api, pod, registry)
 
     with ThreadPoolExecutor(1) as thread:
         running = thread.submit(run)
@@ -46,21 +64,22 @@ def probing(api: Api, pool: str) -> Iterator[None]:
             running.result()
 
 
-def _start_unless_gone(api: Api, pod: Object) -> None:
+def _start_unless_gone(api: Api, pod: Object, registry: Registry | None) -> None:
     try:
-        _start(api, pod)
+        _start(api, pod, registry)
     except requests.HTTPError as error:
         # A return removes a failing Pod and its Node at any moment.
         if error.response is None or error.response.status_code != HTTPStatus.NOT_FOUND:
             raise
 
 
-def _start(api: Api, pod: Object) -> None:
+def _start(api: Api, pod: Object, registry: Registry | None) -> None:
     """Report why the Pod cannot start, or report it as Running, and as Ready unless its Node is bad."""
     node, now = api.get("Node", pod["spec"]["nodeName"]), datetime.now(UTC)
     if "containerStatuses" not in pod["status"]:
         podstatus.created(pod, node, now)
-    if failed := failed_pulls(pod, node):
+    failed = registry.pull(pod, node) if registry else failed_pulls(pod, node)
+    if failed:
         podstatus.cannot_pull(pod, failed)
     elif rejected := kubelets.rejected_containers(pod, node):
         podstatus.cannot_create(pod, rejected)
