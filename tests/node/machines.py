@@ -43,6 +43,8 @@ KUBELET: Object = {
     "oomScoreAdj": 0,
     "resolvConf": "",
     "volumePluginDir": "/var/lib/kubelet/volume-plugins",
+    # The scheduler and Karpenter must see a node with two CPUs on a larger machine too.
+    "systemReserved": {"cpu": str(max(0, (os.cpu_count() or 0) - 2))},
     # The tests must not depend on how full the disk is.
     "imageGCHighThresholdPercent": 100,
     "evictionHard": {"memory.available": "100Mi"},

@@ -1,8 +1,9 @@
-"""A NodePool whose only node runs the servers, and the four ways in which that node is replaced."""
+"""A node that runs the servers, a second node with bystanders, and four ways to replace the first node."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+from collections.abc import Sequence
+from datetime import UTC, datetime
 
 from hooks import names
 from simulator.verdict.queries import has_condition, is_leaving, is_ready, label
@@ -12,9 +13,15 @@ from tests.node.pool import PATIENCE
 from tests.node.traffic import servers, timers
 from tests.node.traffic.results import Arm
 from tests.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
-from tests.scenarios.policies import ALWAYS_OPEN, policy
+from tests.scenarios.recommended import (
+    NO_DRIFT,
+    consolidation_pause,
+    default_disruption,
+    recommended_policy,
+)
 from tests.support.waiting import wait_until
 
+SHAPE = Shape(cpu="2", grace=f"{timers.TERMINATION_GRACE_PERIOD}s")
 EXPIRE_AFTER = "90s"
 """The lifetime of a node that is meant to expire. It leaves time to start and check the servers."""
 FAILURES = frozenset({"ErrImagePull", "ImagePullBackOff", "Error", "CrashLoopBackOff"})
@@ -29,41 +36,35 @@ class Night:
         self._history = history
         self._since = len(history.changes)
         self._name = name
+        self._bystanders_pool = servers.bystanders_pool(name)
         self._arm = arm
         self._workloads: list[Object] = []
         self._old_claim = ""
 
     def create(self, image: str) -> None:
-        """Create the NodePool, the workloads and the arm's policy, and wait until all Pods are Ready."""
-        shape = Shape(cpu="2", grace=f"{timers.TERMINATION_GRACE_PERIOD}s")
-        nodes = node_pool(self._name, shape)
+        """Create the NodePools, the workloads and the arm's policy, and wait until all Pods are Ready."""
+        # The bystanders may run in both NodePools, so they come while only their own exists.
+        self._add(self._node_pool(self._bystanders_pool), servers.BYSTANDERS, image)
+        wait_until("the bystanders have a node", self._has_placed_bystanders, PATIENCE, every=1)
+        nodes = self._node_pool(self._name)
         if self._arm is Arm.EXPIRY:
             nodes["spec"]["template"]["spec"]["expireAfter"] = EXPIRE_AFTER
-        for workload in servers.WORKLOADS:
-            self._workloads += servers.manifests(
-                self._name, workload, image, graceful_drain=self._arm.is_noderotation
-            )
-        self._api.apply_objects(node_class(self._name), *self._workloads, nodes)
+        self._add(nodes, servers.MOVED, image)
         wait_until("all servers are Ready", self.has_all_replicas, PATIENCE, every=1)
-        (self._old_claim,) = self._claims()
+        (self._old_claim,) = self._claims(self._name)
         # The next node must not expire during the night.
-        self._patch_template({"spec": {"expireAfter": shape.lifetime}})
+        self._patch_template({"spec": {"expireAfter": SHAPE.lifetime}})
         if self._arm.is_noderotation:
             self._api.apply_objects(self._policy())
 
-    def change_template(self) -> None:
-        """Change the template as for a new machine image. The disruption budget still blocks drift."""
-        self._patch_template({"metadata": {"annotations": {"noderotation-e2e/image": "new"}}})
-        wait_until(
-            "the old node is Drifted",
-            lambda: has_condition(self._api.get("NodeClaim", self._old_claim), "Drifted"),
-            PATIENCE,
-        )
-
-    def begin(self) -> None:
+    def begin(self, *, has_new_image: bool) -> None:
         """Let the replacement of the old node begin, and return at that moment."""
         claim = self._api.get("NodeClaim", self._old_claim)
         assert not is_leaving(claim), "The old node expired too early. Use an idle machine."
+        # A new template starts both Karpenter's drift and, with rotateDrifted, a rotation.
+        is_drifted = has_new_image or self._arm is Arm.DRIFT
+        if is_drifted:
+            self._change_template()
         if self._arm is Arm.EXPIRY:
             self._history.wait_for(
                 "the old node has expired",
@@ -71,10 +72,7 @@ class Night:
                 PATIENCE,
                 self._since,
             )
-        elif self._arm is Arm.DRIFT:
-            budgets = [{"nodes": "1"}]
-            self._api.patch("NodePool", self._name, {"spec": {"disruption": {"budgets": budgets}}})
-        else:
+        elif not is_drifted:
             due = {"metadata": {"annotations": {names.DUE: "true"}}}
             self._api.patch("NodeClaim", self._old_claim, due)
 
@@ -99,7 +97,7 @@ class Night:
 
     def has_old_node(self) -> bool:
         """Return whether the old NodeClaim still exists."""
-        return self._old_claim in self._claims()
+        return self._old_claim in self._claims(self._name)
 
     def has_met_fault(self) -> bool:
         """Return whether a server has crashed, or has failed to pull its image."""
@@ -137,39 +135,67 @@ class Night:
         self._api.delete("RotationPolicy", self._name)
         for one in self._workloads:
             self._api.delete(one["kind"], one["metadata"]["name"], NAMESPACE)
-        self._api.delete("NodePool", self._name)
-        wait_until("the nodes are gone", lambda: not self._claims(), PATIENCE, every=1)
+        pools = (self._name, self._bystanders_pool)
+        for pool in pools:
+            self._api.delete("NodePool", pool)
+        wait_until(
+            "the nodes are gone", lambda: not any(map(self._claims, pools)), PATIENCE, every=1
+        )
 
-    def _claims(self) -> list[str]:
-        found = self._api.find("NodeClaim", labelSelector=f"pool={self._name}")
+    def _node_pool(self, name: str) -> Object:
+        budgets = []
+        if self._arm is not Arm.DRIFT:
+            budgets.append(NO_DRIFT)
+        if self._arm.is_noderotation:
+            budgets.append(consolidation_pause(datetime.now(UTC)))
+        pool = node_pool(name, SHAPE)
+        pool["spec"]["disruption"] = default_disruption(*budgets)
+        # The policy selects both NodePools.
+        pool["metadata"]["labels"]["pool"] = self._name
+        return pool
+
+    def _add(self, pool: Object, workloads: Sequence[servers.Workload], image: str) -> None:
+        objects = []
+        for workload in workloads:
+            objects += servers.manifests(
+                self._name, workload, image, graceful_drain=self._arm.is_noderotation
+            )
+        self._workloads += objects
+        self._api.apply_objects(node_class(pool["metadata"]["name"]), *objects, pool)
+
+    def _has_placed_bystanders(self) -> bool:
+        return sum("nodeName" in pod["spec"] for pod in self.pods()) == len(servers.BYSTANDERS)
+
+    def _change_template(self) -> None:
+        """Change the template as for a new machine image."""
+        self._patch_template({"metadata": {"annotations": {"noderotation-e2e/image": "new"}}})
+        wait_until(
+            "the old node is Drifted",
+            lambda: has_condition(self._api.get("NodeClaim", self._old_claim), "Drifted"),
+            PATIENCE,
+        )
+
+    def _claims(self, pool: str) -> list[str]:
+        found = self._api.find("NodeClaim", labelSelector=f"pool={pool}")
         return [claim["metadata"]["name"] for claim in found]
 
     def _patch_template(self, change: Object) -> None:
         self._api.patch("NodePool", self._name, {"spec": {"template": change}})
 
     def _policy(self) -> Object:
-        now = datetime.now(UTC)
-        window = ALWAYS_OPEN | {
-            "start": f"{now - timedelta(minutes=1):%H:%M}",
-            "end": f"{now + timedelta(hours=4):%H:%M}",
-        }
-        surge = {
+        policy = recommended_policy(self._name, datetime.now(UTC))
+        policy["spec"]["strategy"] = self._arm.value
+        policy["spec"]["surge"] |= {
             "readyTimeout": f"{timers.READY_TIMEOUT}s",
             "cooldownAfter": f"{timers.COOLDOWN_AFTER}s",
             "failurePause": f"{timers.FAILURE_PAUSE}s",
             "retryBackoff": f"{timers.RETRY_BACKOFF}s",
         }
-        safety = {
+        policy["spec"]["safety"] = {
             "recoveryTimeout": f"{timers.RECOVERY_TIMEOUT}s",
             "canarySoak": f"{timers.CANARY_SOAK}s",
         }
-        return policy(
-            self._name,
-            strategy=self._arm.value,
-            maintenanceWindows=[window],
-            surge=surge,
-            safety=safety,
-        )
+        return policy
 
 
 def _is_failing(pod: Object) -> bool:

@@ -17,6 +17,7 @@ from simulator.verdict.queries import is_ready
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.shapes import node
 from tests.e2e.history import Recorder
+from tests.e2e.stage import run_command
 from tests.manifest_files import ROOT
 from tests.node import layout
 from tests.node.pool import PATIENCE
@@ -31,8 +32,11 @@ from tests.support.waiting import wait_until
 
 CELLS = [
     pytest.param(arm, situation, id=cell_name(arm, situation))
+    # MoveFirst comes first, because only its losses fail the run.
+    for arm in reversed(Arm)
     for situation in Situation
-    for arm in Arm
+    # Karpenter has no command that stops a drain.
+    if arm.is_noderotation or situation is not Situation.PAUSE
 ]
 
 
@@ -41,6 +45,7 @@ def chart_values() -> Sequence[str]:
     return (
         "moveFirst.enabled=true",
         "drain.enabled=true",
+        "drain.protectLastReplica=true",
         "drain.certificate=generated",
         "drain.replicas=1",
         f"drain.rolloutTimeout={timers.ROLLOUT_TIMEOUT}s",
@@ -82,23 +87,28 @@ def night(
 
 @pytest.mark.parametrize(("arm", "situation"), CELLS)
 def test_a_night(
-    night: Night, servers_registry: ServersRegistry, arm: Arm, situation: Situation
+    plane: ControlPlane,
+    night: Night,
+    servers_registry: ServersRegistry,
+    arm: Arm,
+    situation: Situation,
 ) -> None:
     commit = output("git", "-C", ROOT, "describe", "--always", "--dirty")
     night.create(f"{servers_registry.address}/server:1")
     addresses = night.addresses()
     _check_routing(night)
-    # Drift needs a new template. Otherwise only the faulty nodes have one, so that noderotation has no
-    # reason to be careful in the other situations.
-    if arm is Arm.DRIFT or situation is Situation.CRASH:
-        night.change_template()
 
     with ThreadPoolExecutor(1) as client:
         with _fault(situation, servers_registry):
-            night.begin()
+            # In the other situations, a new template would give noderotation a reason to be careful.
+            night.begin(has_new_image=situation is Situation.CRASH)
             began = time.monotonic()
             sending = client.submit(send_requests, addresses, timers.NIGHT)
-            time.sleep(timers.FAULT)
+            if situation is Situation.PAUSE:
+                wait_until("a Pod fails", night.has_met_fault, timers.FAULT, every=1)
+                paused = run_command(plane, "pause", cell_name(arm, situation), "--for=2h")
+                assert paused.status == 0, paused.output
+            time.sleep(max(0.0, began + timers.FAULT - time.monotonic()))
         night.restart_failing_pods()
         requests = sending.result()
 
@@ -122,7 +132,11 @@ def test_a_night(
     results.save(cell_name(arm, situation), result)
 
     if arm is Arm.MOVEFIRST:
-        assert result.outages == [], events
+        losers = {name for name, count in result.failed.items() if count}
+        if situation is Situation.HEALTHY:
+            # A StatefulSet's only Pod must stop before its replacement can start.
+            losers.discard(servers.STATEFUL.name)
+        assert not losers, "\n".join([*result.outages, events])
 
 
 def _check_routing(night: Night) -> None:
@@ -141,7 +155,7 @@ def _check_routing(night: Night) -> None:
 
 
 def _fault(situation: Situation, registry: ServersRegistry) -> AbstractContextManager[None]:
-    if situation is Situation.REGISTRY:
+    if situation in (Situation.REGISTRY, Situation.PAUSE):
         return registry.down()
     if situation is Situation.CRASH:
         return crashing_on_new_nodes()

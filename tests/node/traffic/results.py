@@ -31,12 +31,16 @@ class Situation(Enum):
     HEALTHY = "A healthy night"
     REGISTRY = "The registry is down"
     CRASH = "The servers crash on new nodes"
+    PAUSE = "The registry is down, and a user pauses"
 
 
 WORKLOAD_TITLES = {
     "single": "A single replica",
     "two": "Two replicas on one node",
     "three": "Three replicas with a PDB",
+    "stateful": "A single StatefulSet",
+    "by-single": "A bystander Deployment",
+    "by-stateful": "A bystander StatefulSet",
 }
 
 
@@ -78,7 +82,7 @@ def table(results: Mapping[str, Result]) -> str:
         nights = [results.get(cell_name(arm, situation)) for arm in Arm]
         heading = situation.value
         for workload, title in WORKLOAD_TITLES.items():
-            counts = [f"{night.failed[workload]:,}" if night else "-" for night in nights]
+            counts = [_describe_count(night, workload) for night in nights]
             rows.append([heading, title, *counts])
             heading = ""
         rows.append(["", "*Was the node replaced?*", *map(_describe_replacement, nights)])
@@ -86,6 +90,13 @@ def table(results: Mapping[str, Result]) -> str:
     commits = ", ".join(sorted({result.commit for result in results.values()}))
     lines = [f"| {' | '.join(row)} |" for row in rows]
     return "\n".join([f"Failed requests of {sent} to each Service, at {commits}:", "", *lines])
+
+
+def _describe_count(night: Result | None, workload: str) -> str:
+    # A result from an earlier commit can lack the workload.
+    if night is None or workload not in night.failed:
+        return "-"
+    return f"{night.failed[workload]:,}"
 
 
 def _describe_replacement(night: Result | None) -> str:

@@ -1,4 +1,4 @@
-"""The manifests of the three workloads. All run the same server, and shut down in the same way."""
+"""The manifests of the workloads. All run the same server, and shut down in the same way."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from tests.node.traffic import timers
 from tests.scenarios.manifests import NAMESPACE
 
 PORT = 8080
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 OTHER_NODES = "other-nodes"
 """The label ``pool`` of the two nodes that are not replaced."""
 GRACEFUL_DRAIN = "noderotation-e2e/graceful-drain"
@@ -20,18 +21,33 @@ CRASH_FILE = f"{FAULTS}/crash"
 
 @dataclass(frozen=True)
 class Workload:
-    """A Deployment with a Service. If ``is_spread``, it has a PDB, and each Pod has its own node."""
+    """A workload with a Service. If ``is_spread``, it has a PDB, and each Pod has its own node."""
 
     name: str
     replicas: int
+    kind: str = "Deployment"
+    cpu: str = "300m"
     is_spread: bool = False
 
 
-WORKLOADS = (Workload("single", 1), Workload("three", 3, is_spread=True), Workload("two", 2))
+STATEFUL = Workload("stateful", 1, "StatefulSet")
+MOVED = (Workload("single", 1), Workload("three", 3, is_spread=True), Workload("two", 2), STATEFUL)
+"""The workloads of the node that is replaced. They request 75 % of its CPUs."""
+BYSTANDERS = (
+    Workload("by-single", 1, cpu="650m"),
+    Workload("by-stateful", 1, "StatefulSet", cpu="650m"),
+)
+"""The workloads of the second node. Neither fits on the old node, but both fit beside two moved Pods."""
+WORKLOADS = (*MOVED, *BYSTANDERS)
+
+
+def bystanders_pool(pool: str) -> str:
+    """Return the name of the second node's NodePool, whose template never changes."""
+    return f"{pool}-by"
 
 
 def app_name(pool: str, workload: Workload) -> str:
-    """Return the name of the workload's Deployment, Service and PDB."""
+    """Return the name of the workload, its Service and its PDB."""
     return f"{pool}-{workload.name}"
 
 
@@ -40,16 +56,16 @@ def manifests(pool: str, workload: Workload, image: str, *, graceful_drain: bool
     name = app_name(pool, workload)
     labels = {"pool": pool, "app": name}
     metadata = {"name": name, "namespace": NAMESPACE}
-    deployment = {
+    controller = {
         "apiVersion": "apps/v1",
-        "kind": "Deployment",
+        "kind": workload.kind,
         "metadata": {**metadata, "annotations": {GRACEFUL_DRAIN: str(graceful_drain).lower()}},
         "spec": {
             "replicas": workload.replicas,
             "selector": {"matchLabels": labels},
             "template": {
                 "metadata": {"labels": labels},
-                "spec": _pod_spec(image) | _placement(pool, workload),
+                "spec": _pod_spec(image, workload.cpu) | _placement(pool, workload),
             },
         },
     }
@@ -60,17 +76,17 @@ def manifests(pool: str, workload: Workload, image: str, *, graceful_drain: bool
         "spec": {"selector": labels, "ports": [{"port": 80, "targetPort": PORT}]},
     }
     if not workload.is_spread:
-        return [deployment, service]
+        return [controller, service]
     budget = {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": metadata,
         "spec": {"maxUnavailable": 1, "selector": {"matchLabels": labels}},
     }
-    return [deployment, service, budget]
+    return [controller, service, budget]
 
 
-def _pod_spec(image: str) -> Object:
+def _pod_spec(image: str, cpu: str) -> Object:
     container = {
         "name": "server",
         "image": image,
@@ -80,8 +96,8 @@ def _pod_spec(image: str) -> Object:
             f"--work={timers.WORK}s",
             f"--crash-if-exists={CRASH_FILE}",
         ],
-        # The request is also the server's share of a busy machine. Five such Pods still fit on a node.
-        "resources": {"requests": {"cpu": "300m"}},
+        # The request is also the server's share of a busy machine.
+        "resources": {"requests": {"cpu": cpu}},
         "readinessProbe": {"httpGet": {"path": "/ready", "port": PORT}, "periodSeconds": 1},
         # The server keeps running until kube-proxy has stopped sending it new connections.
         "lifecycle": {"preStop": {"sleep": {"seconds": timers.PRE_STOP}}},
@@ -95,16 +111,18 @@ def _pod_spec(image: str) -> Object:
 
 
 def _placement(pool: str, workload: Workload) -> Object:
+    if workload in BYSTANDERS:
+        return {"affinity": _node_affinity(pool, bystanders_pool(pool))}
     if not workload.is_spread:
         return {"nodeSelector": {"pool": pool}}
-    required = "requiredDuringSchedulingIgnoredDuringExecution"
-    nodes = {"key": "pool", "operator": "In", "values": [pool, OTHER_NODES]}
     siblings = {
         "topologyKey": "kubernetes.io/hostname",
         "labelSelector": {"matchLabels": {"app": app_name(pool, workload)}},
     }
-    affinity = {
-        "nodeAffinity": {required: {"nodeSelectorTerms": [{"matchExpressions": [nodes]}]}},
-        "podAntiAffinity": {required: [siblings]},
-    }
+    affinity = _node_affinity(pool, OTHER_NODES) | {"podAntiAffinity": {REQUIRED: [siblings]}}
     return {"affinity": affinity}
+
+
+def _node_affinity(*pools: str) -> Object:
+    nodes = {"key": "pool", "operator": "In", "values": list(pools)}
+    return {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [nodes]}]}}}
