@@ -94,7 +94,10 @@ def _add_two_nodes(night: BadNight, *, stop_slowly: bool = False) -> None:
         web["spec"]["template"]["metadata"]["annotations"][DIES_AFTER] = "45s"
         web["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 60
     night.add_node(web)
-    night.add_node(night.deployment("shop", "1350m"), night.database("db", "1350m"))
+    neighbour = night.add_node(night.deployment("shop", "1350m"), night.database("db", "1350m"))
+    # The scout also fits on the neighbour. There it would meet no fault, and fill the node.
+    taint = {"key": "noderotation-e2e/neighbour", "effect": "PreferNoSchedule"}
+    night.stage.api.patch("Node", neighbour, {"spec": {"taints": [taint]}})
 
 
 def _only_the_scout_stops(night: BadNight) -> None:
