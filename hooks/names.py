@@ -147,6 +147,9 @@ RETURNS: Final = PREFIX + "returns"
 ``noderotation resume`` removes this annotation, which ends the waits before the next attempts.
 """
 
+SLOW_ANYWHERE: Final = PREFIX + "slow-anywhere"
+"""The comma-separated hashes of the workloads whose Pods were just as unready after a return."""
+
 MOVE_CHECK: Final = PREFIX + "move-check"
 """``passed`` if the hook server may evict Pods and taint Nodes, and otherwise what the user must change."""
 MOVE_CHECK_PASSED: Final = "passed"

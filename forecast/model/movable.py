@@ -13,9 +13,9 @@ from forecast.model.fleet import Fleet
 from forecast.model.move_pace import MovablePods, MovableWorkload
 from hooks.rotation.checks.drain_blockers import pdbs_after_failover
 from hooks.rotation.checks.rounds import pods_of_all_rounds
-from hooks.rotation.health.recovery import MAX_STARTUP
+from hooks.rotation.health.verdict import startup_time
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -45,7 +45,7 @@ def movable_pods_of(
     hung = {pod.key: pod for pdb in budgets for pod in pods_that_close(pdb, unready)}
     in_order = [*hung.values(), *pods]
     if isinstance(claim.move, MoveState):
-        return MovablePods(tuple(_continued(fleet, claim, claim.move, in_order, budgets, now)))
+        return MovablePods(tuple(_continued(fleet, claim, claim.move, in_order, safety, now)))
     records = plan_workloads(fleet, pods, patience, (), now)
     workloads = tuple(_workload(fleet, claim, each, in_order, budgets) for each in records)
     return MovablePods(workloads) if workloads else None
@@ -56,12 +56,13 @@ def _continued(
     claim: Claim,
     move: MoveState,
     pods: Sequence[Pod],
-    budgets: Sequence[Budget],
+    safety: Safety,
     now: datetime,
 ) -> Iterator[MovableWorkload]:
     """Yield the workloads of a move in progress, with the replacements that are already on their way."""
+    budgets = pdbs_after_failover(fleet, safety, fleet.pods_on(claim.node_name))
     try:
-        workloads = read_progress(fleet, move, claim.node_name, now)
+        workloads = read_progress(fleet, move, claim.node_name, safety.recovery_timeout, now)
     except ReadError:
         # The hook server cannot continue such a move either, and reports that itself.
         return
@@ -72,7 +73,7 @@ def _continued(
         waited = now - (progress.record.since or now)
         rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
         awaited = (rest,) * min(progress.outstanding, LIST_LIMIT)
-        yield replace(workload, awaited=awaited, replaced=tuple(progress.working))
+        yield replace(workload, awaited=awaited, replaced=tuple(progress.healthy))
 
 
 def _workload(
@@ -92,24 +93,10 @@ def _workload(
 
 def _time_to_replace(members: Sequence[Pod]) -> timedelta:
     """Return the time from the eviction of one of a workload's Pods until the move sees its replacement."""
-    known = [time for time in map(_start_time, members[:_MAX_SAMPLE]) if time is not None]
+    known = [time for time in map(startup_time, members[:_MAX_SAMPLE]) if time is not None]
     # A Pod that was unready for a moment looks like one that has started slowly, so the median counts.
     time = median_low(known) if known else POD_START
     # Only a ReplicaSet creates the new Pod before the old one has stopped.
     if members and members[0].controller_kind != "ReplicaSet":
         time += min(members[0].grace, _POD_STOP)
     return time + SHORT_RESYNC_DELAY
-
-
-def _start_time(pod: Pod) -> timedelta | None:
-    """Return how long the Pod took to become Ready once it had a node, or None if that is unknown."""
-    # A moved Pod does not have to wait for a node, as the Pod's predecessor may have had to.
-    began = pod.started or pod.created
-    if (
-        not pod.ready
-        or not isinstance(began, datetime)
-        or not isinstance(pod.ready_since, datetime)
-    ):
-        return None
-    took = pod.ready_since - began
-    return took if ZERO <= took <= MAX_STARTUP else None

@@ -13,15 +13,19 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks.lazy import lazy
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.durations import NEVER, ZERO
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.verdicts import Sign, State, Verdict
 from hooks.rotation.move.pace import Turn, next_turns
 from hooks.rotation.move.progress import Progress
 
 _SUCCESSOR: Final = "successor"
 _ANY_TIME: Final = datetime(2000, 1, 1, tzinfo=UTC)
 """The time at which the pace is asked. Only refused evictions make the pace depend on the time."""
+_ARRIVED: Final = Verdict(
+    Pod("", node_name=_SUCCESSOR), State.HEALTHY, Sign.READY, _ANY_TIME, NEVER
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +41,7 @@ class MovableWorkload:
     """The PDBs of each Pod, by ``namespace/name``."""
     awaited: tuple[timedelta, ...] = ()
     """For a move in progress, how long each replacement that is not Ready yet still needs."""
-    replaced: tuple[Pod, ...] = ()
+    replaced: tuple[Verdict, ...] = ()
     """For a move in progress, the replacements that are Ready."""
 
 
@@ -84,11 +88,13 @@ class MovablePods:
         # The later nodes then share the timings, which are slow to compute.
         return self if tuple(settled) == self.workloads else MovablePods(tuple(settled))
 
-    def timing(self, *, scouts: bool, without: frozenset[str]) -> Timing:
+    def timing(self, *, tests_successor: bool, without: frozenset[str]) -> Timing:
         """Return the timing of a move that leaves out the Pods named in ``without``."""
-        if (scouts, without) not in self._timings:
-            self._timings[scouts, without] = _Move(self.workloads, without, scouts=scouts).run()
-        return self._timings[scouts, without]
+        if (tests_successor, without) not in self._timings:
+            self._timings[tests_successor, without] = _Move(
+                self.workloads, without, tests_successor=tests_successor
+            ).run()
+        return self._timings[tests_successor, without]
 
 
 class _Workload:
@@ -109,7 +115,7 @@ class _Workload:
     def progress_at(self, now: timedelta) -> Progress:
         if any(at <= now for at in self.arrivals):
             self.arrivals = [at for at in self.arrivals if at > now]
-            self._working = [Pod("", node_name=_SUCCESSOR)]
+            self._working = [_ARRIVED]
             self._known = None
         if self._known is None:
             record = self.workload.record
@@ -121,8 +127,7 @@ class _Workload:
                 ready=record.workload.ready - len(self.arrivals),
                 on_old_node=self.left,
                 to_move=self.left,
-                working=self._working,
-                failing=(),
+                replacements=self._working,
                 is_restarted=False,
             )
         return self._known
@@ -132,9 +137,13 @@ class _Move:
     """One simulated move. Its times count from its start."""
 
     def __init__(
-        self, workloads: Sequence[MovableWorkload], without: frozenset[str], *, scouts: bool
+        self,
+        workloads: Sequence[MovableWorkload],
+        without: frozenset[str],
+        *,
+        tests_successor: bool,
     ) -> None:
-        self._state = MoveState(_ANY_TIME, _SUCCESSOR, scouts=scouts)
+        self._state = MoveState(_ANY_TIME, _SUCCESSOR, tests_successor=tests_successor)
         self._workloads = [_Workload(each, without) for each in workloads]
         self._now = ZERO
         self._times: dict[str, PodTimes] = {}

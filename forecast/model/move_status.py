@@ -14,7 +14,13 @@ from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.move.retries import next_attempt_at, returns_of_workloads, window_ended_until
+from hooks.rotation.move.retries import (
+    next_attempt_at,
+    nodepool_waits_until,
+    return_against_the_revision,
+    returns_of_workloads,
+    revision_blocks_until,
+)
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.state.workloads import workloads_on
@@ -74,8 +80,12 @@ def returned_nodes_of(
             continue
         own = pool.returns.of_claim(name)
         of_workloads = returns_of_workloads(fleet.pools(), workloads_on(fleet, claim.node_name))
-        waits = (next_attempt_at(timetable, claim, each) for each in (own, *of_workloads))
-        opens = timetable.calendar.first_open(max(now, window_ended_until(timetable, pool), *waits))
+        waits = [next_attempt_at(timetable, claim, each) for each in (own, *of_workloads)]
+        if latest := return_against_the_revision(pool):
+            waits.append(revision_blocks_until(timetable, latest, claim))
+        opens = timetable.calendar.first_open(
+            max(now, nodepool_waits_until(timetable, pool)[0], *waits)
+        )
         expiry = deadline(claim)
         next_attempt = opens if opens < (expiry or NEVER) else None
         yield ReturnedNode(claim, own[-1], len(own), expiry, next_attempt)

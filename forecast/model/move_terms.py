@@ -20,7 +20,7 @@ class MoveTerms:
     """What is known about a move before the new node is Ready."""
 
     pods: MovablePods
-    scouts: bool
+    tests_successor: bool
     soak: timedelta
     """How long the old node is kept after all Pods have been replaced."""
     patience: timedelta
@@ -30,7 +30,12 @@ class MoveTerms:
 
 
 def terms_of_move(
-    situation: Situation, node: SimulatedNode, start: datetime, *, is_canary: bool, scouts: bool
+    situation: Situation,
+    node: SimulatedNode,
+    start: datetime,
+    *,
+    is_canary: bool,
+    tests_successor: bool,
 ) -> MoveTerms | None:
     """Return the terms for the move of an attempt that begins at ``start``, or None if it moves no Pod."""
     policy = situation.policy
@@ -45,7 +50,9 @@ def terms_of_move(
     if is_last_chance or calendar.first_open(overdue) <= overdue:
         closes = NEVER
     soak = policy.safety.canary_soak if is_canary else ZERO
-    return MoveTerms(node.load.movable, scouts, soak, policy.safety.recovery_timeout, closes)
+    return MoveTerms(
+        node.load.movable, tests_successor, soak, policy.safety.recovery_timeout, closes
+    )
 
 
 def predict_move(
@@ -60,7 +67,7 @@ def predict_move(
         if hazard.reason.traits.harm is Harm.REFUSED
     )
     gone = {key for attempt in node.attempts if attempt.move for key in attempt.move.pods}
-    whole = movable.timing(scouts=terms.scouts, without=refused | gone)
+    whole = movable.timing(tests_successor=terms.tests_successor, without=refused | gone)
     timing = whole.until(add_clamped(max(terms.window_closes, start), OVERTIME) - now)
     end = add_clamped(now, timing.duration)
     if refused:

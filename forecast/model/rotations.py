@@ -66,9 +66,9 @@ class Rotations:
             has_failed = bool(candidate.situation.pool.returns_in_a_row) or has_failed_before(
                 candidate
             )
-            scouts = is_canary or has_failed or model.canaries.is_untested(now)
+            tests_successor = is_canary or has_failed or model.canaries.is_untested(now)
             terms = terms_of_move(
-                candidate.situation, node, now, is_canary=is_canary, scouts=scouts
+                candidate.situation, node, now, is_canary=is_canary, tests_successor=tests_successor
             )
         attempt = model.attempts.predict_new(node, mode, now, terms)
         if is_canary:
@@ -107,13 +107,15 @@ class Rotations:
         model = self._model
         if rotation.move is not None:
             is_canary = rotation.is_canary
-            scouts = rotation.move.scouts
+            tests_successor = rotation.move.tests_successor
         else:
             # The lane gets its record of the workloads only when the new node is Ready.
             is_canary = rotation.is_canary or model.canaries.is_canary(node, model.now)
-            scouts = is_canary or model.canaries.is_untested(model.now)
+            tests_successor = is_canary or model.canaries.is_untested(model.now)
         situation = model.situation()
-        return terms_of_move(situation, node, rotation.start, is_canary=is_canary, scouts=scouts)
+        return terms_of_move(
+            situation, node, rotation.start, is_canary=is_canary, tests_successor=tests_successor
+        )
 
     def _start_attempt(self, node: SimulatedNode, lane: Lane, attempt: Attempt) -> None:
         """Start a rotation attempt: take the node out of the queue, and schedule the attempt's events."""

@@ -139,7 +139,7 @@ class CanaryPredictor:
         self._proven = evidence.proven
         self._has_failed = obs.pool.is_under_suspicion
         self._moved_pods_blocker = evidence.moved_pods_blocker
-        self._failures = [each for each in evidence.failures if each.lasting_from <= obs.now]
+        self._failures = [each for each in evidence.failures if each.verdict.deadline <= obs.now]
         self._repaired_at = obs.now + _TIME_TO_REPAIR
         for verification in evidence.pending:
             if verification.record.canary:

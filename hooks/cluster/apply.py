@@ -56,7 +56,7 @@ from hooks.rotation.model.writes import (
     Write,
 )
 from hooks.rotation.move.guard import eviction_guard, may_evict
-from hooks.rotation.state.closed_nodes import close_change, close_faulty_change, reopen_change
+from hooks.rotation.state.closed_nodes import close_change, reopen_change
 from hooks.rotation.state.node_marks import (
     PROTECTIONS,
     NodeChange,
@@ -202,15 +202,8 @@ class Applier:
 
     def _close_or_reopen_node(self, write: CloseNode | ReopenNode) -> None:
         # A Node that keeps conflicting is left to the next sync, so that no rotation waits for it.
-        if isinstance(write, CloseNode) and (write.faulty or write.move):
-            self._patch_node(
-                write.node, lambda node: close_faulty_change(node, write.now, write.move)
-            )
-            return
         if isinstance(write, CloseNode):
-            self._patch_node(
-                write.node, lambda node: close_change(node, write.now, protect=write.protect)
-            )
+            self._patch_node(write.node, lambda node: close_change(node, write.now, write.why))
             return
         try:
             self._patch_node(write.node, reopen_change)

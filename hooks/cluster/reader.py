@@ -52,6 +52,7 @@ from hooks.protocol.storage import (
     parse_volume_name,
 )
 from hooks.protocol.sync_errors import parse_rejection
+from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
@@ -59,7 +60,7 @@ from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEv
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
-from hooks.rotation.state.closed_nodes import close_faulty_change
+from hooks.rotation.state.closed_nodes import close_change
 
 Value = TypeVar("Value")
 
@@ -281,7 +282,7 @@ class ApiReader:
         if obj is None:
             raise NotFound(f"Node {name} does not exist")
         node = parse_api_object(parse_node, f"Node {name}", obj)
-        change = close_faulty_change(node, LONG_AGO, node.owner_claim or name)
+        change = close_change(node, LONG_AGO, Closing(Purpose.MOVE, node.owner_claim or name))
         try:
             self.api.patch_node(name, build_node_patch(obj, change), dry_run=True)
         except Refused as refused:

@@ -1,13 +1,18 @@
-"""Parsing of what the kubelet reports about containers that do not run, or that it has restarted."""
+"""Parsing of what the kubelet reports about the starts and the crashes of containers."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import Final
 
 from hooks.protocol.core_shapes import PodSpec, PodStatus, ResourceStatus
 from hooks.rotation.model.durations import NEVER, elapsed, parse_timestamp
 from hooks.rotation.model.pods import STARTING_REASONS, Crash
+
+_DEFAULT_FAILURE_THRESHOLD: Final = 3
+_DEFAULT_PERIOD_SECONDS: Final = 10
+_MAX_PROBE_SECONDS: Final = 10**9
 
 
 def waiting_reason(states: Iterable[ResourceStatus]) -> str:
@@ -32,17 +37,17 @@ def _crash_of(status: ResourceStatus, pod_created: str | None) -> Crash | None:
     # An init container that has succeeded in the end will not run again.
     if (state.get("terminated") or {}).get("exitCode") == 0:
         return None
-    running_since = (state.get("running") or {}).get("startedAt")
+    started_at = (state.get("running") or {}).get("startedAt")
     # The kubelet loses the last run when the container is garbage-collected.
     began = _first_time(last_run.get("startedAt"), pod_created)
-    ended = _first_time(last_run.get("finishedAt"), running_since, pod_created)
+    ended = _first_time(last_run.get("finishedAt"), started_at, pod_created)
     if began is None or ended is None:
         return None
     how = "was restarted"
     if last_run:
         reason = last_run.get("reason") or "no reason"
         how = f"last terminated with {reason} (exit code {last_run.get('exitCode')})"
-    restarted = (_first_time(running_since) or ended) if "running" in state else None
+    restarted = (_first_time(started_at) or ended) if "running" in state else None
     description = f"container {status.get('name')} {how}"
     return Crash(description, restarts, elapsed(began, ended), restarted)
 
@@ -51,6 +56,25 @@ def _first_time(*texts: str | None) -> datetime | None:
     times = map(parse_timestamp, texts)
     # The runtime reports the start of a container that it could not start as the year 1970.
     return next((at for at in times if isinstance(at, datetime) and at.timestamp() > 0), None)
+
+
+def running_since(states: Iterable[ResourceStatus]) -> datetime | None:
+    """Return when the last of the running containers started, or None if none is running."""
+    runs = ((state.get("state") or {}).get("running") for state in states)
+    return max(
+        filter(None, (_first_time(run.get("startedAt")) for run in runs if run)), default=None
+    )
+
+
+def probe_time(spec: PodSpec) -> timedelta:
+    """Return how long the Pod's probes allow its slowest container to start."""
+    seconds = 0
+    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
+        if (probe := container.get("startupProbe") or container.get("readinessProbe")) is not None:
+            tries = probe.get("failureThreshold") or _DEFAULT_FAILURE_THRESHOLD
+            period = probe.get("periodSeconds") or _DEFAULT_PERIOD_SECONDS
+            seconds = max(seconds, (probe.get("initialDelaySeconds") or 0) + tries * period)
+    return timedelta(seconds=min(seconds, _MAX_PROBE_SECONDS))
 
 
 def idle_since(spec: PodSpec, status: PodStatus, created: str | None) -> datetime | None:

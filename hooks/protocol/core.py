@@ -23,7 +23,13 @@ from hooks.protocol.common_fields import (
     parse_taints,
     transition_time,
 )
-from hooks.protocol.container_states import idle_since, last_crash, waiting_reason
+from hooks.protocol.container_states import (
+    idle_since,
+    last_crash,
+    probe_time,
+    running_since,
+    waiting_reason,
+)
 from hooks.protocol.core_shapes import (
     ContainerShape,
     DaemonSetShape,
@@ -258,6 +264,8 @@ def pod_from(shape: PodShape) -> Pod:
         rollout_restart=parse_timestamp(annotations.get("rollout_restart")),
         problem=waiting_reason(states),
         idle_since=idle_since(spec, status, meta.get("creationTimestamp")),
+        running_since=running_since(states),
+        probe_time=probe_time(spec),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(
             seconds=min(max(spec.get("terminationGracePeriodSeconds") or 0, 0), _MAX_GRACE_SECONDS)

@@ -104,6 +104,14 @@ class MountShape(TypedDict, total=False):
     name: str | None
 
 
+class ProbeShape(TypedDict, total=False):
+    """The timing of a container's probe."""
+
+    initialDelaySeconds: StrictInt | None
+    periodSeconds: StrictInt | None
+    failureThreshold: StrictInt | None
+
+
 class ContainerShape(TypedDict, total=False):
     """A container in a Pod's ``spec``. Only init containers have a ``restartPolicy``."""
 
@@ -114,6 +122,8 @@ class ContainerShape(TypedDict, total=False):
     image: str | None
     imagePullPolicy: str | None
     volumeMounts: list[MountShape] | None
+    startupProbe: ProbeShape | None
+    readinessProbe: ProbeShape | None
 
 
 class Waiting(TypedDict, total=False):

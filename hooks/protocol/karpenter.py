@@ -265,6 +265,7 @@ def pool_from(shape: PoolShape) -> Pool:
         shortages=valid_record(Shortages, annotations.get("shortages")) or NO_SHORTAGES,
         health_unknown=valid_record(HealthUnknown, annotations.get("health_unknown")),
         returns=valid_record(Returns, annotations.get("returns")) or NO_RETURNS,
+        slow_anywhere=tuple(filter(None, annotations.get("slow_anywhere", "").split(","))),
         move_check=annotations.get("move_check", ""),
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,

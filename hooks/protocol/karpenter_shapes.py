@@ -63,6 +63,7 @@ class PoolAnnotations(TypedDict, total=False):
     health_unknown: Annotated[str, Field(alias=names.HEALTH_UNKNOWN)]
     unrecovered: Annotated[str, Field(alias=names.UNRECOVERED)]
     returns: Annotated[str, Field(alias=names.RETURNS)]
+    slow_anywhere: Annotated[str, Field(alias=names.SLOW_ANYWHERE)]
     move_check: Annotated[str, Field(alias=names.MOVE_CHECK)]
     drift_probe: Annotated[str, Field(alias=names.DRIFT_PROBE)]
     ahead_until: Annotated[str, Field(alias=names.AHEAD_UNTIL)]

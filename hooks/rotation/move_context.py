@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -10,17 +11,18 @@ from hooks.rotation.checks.failover import pods_kept_for_failover
 from hooks.rotation.checks.guards import is_dead, objection_to_drain, successor_refusal
 from hooks.rotation.checks.pre_delete import Objection
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.health.recovery import changed_after
-from hooks.rotation.model.durations import add_clamped, format_go_duration
+from hooks.rotation.health.soak import soak_end
+from hooks.rotation.model.durations import SECOND, format_go_duration
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.move.going_back import is_return_over, with_failures
+from hooks.rotation.move.going_back import is_return_over
 from hooks.rotation.move.guard import is_return_recorded
+from hooks.rotation.move.lateness import with_outcome
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress, read_progress
 from hooks.rotation.move.retries import is_in_last_window
-from hooks.rotation.move.wording import describe_refusal
+from hooks.rotation.move.wording import describe_given_up, describe_refusal
 from hooks.rotation.policy.calendar import calendar_of
 
 OVERTIME: Final = timedelta(hours=1)
@@ -34,23 +36,35 @@ class Ending(NamedTuple):
     cause: str
 
 
+def stored_ending(reason: str, cause: str) -> Ending:
+    """Return the ending that a move's record stores, even if a user has edited the reason."""
+    return Ending(
+        next((each for each in Reason if each.value == reason), Reason.MALFORMED_STATE), cause
+    )
+
+
 class MovingRotation(GovernedRotation):
     """A rotation whose Pods are being moved. Its NodeClaim has been read from the API server in this sync."""
 
     def __init__(self, rotation: GovernedRotation, move: MoveState) -> None:
         super().__init__(rotation.view, rotation.claim, rotation.governed)
         self.move = move
+        self.safety = rotation.policy.safety
         self.patience = rotation.policy.safety.recovery_timeout
 
     @lazy
     def _reading(self) -> list[Progress] | ReadError:
         try:
-            workloads = read_progress(self.reader, self.move, self.claim.node_name, self.now)
+            workloads = read_progress(
+                self.reader, self.move, self.claim.node_name, self.patience, self.now
+            )
+            return [
+                with_outcome(self.reader, e, self.move, self.safety, self.now) for e in workloads
+            ]
         except ReadTimeoutError:
             raise
         except ReadError as error:
             return error
-        return with_failures(workloads, self.patience, self.now)
 
     @property
     def read_error(self) -> ReadError | None:
@@ -92,11 +106,14 @@ class MovingRotation(GovernedRotation):
     @property
     def soak_ends(self) -> datetime:
         """Until when the old node is kept after all Pods have been replaced."""
-        recovered = self.move.recovered or self.now
         # Pods that have landed on other nodes show nothing about the successor.
         if not self._is_canary or not has_scout_arrived(self.move, self.workloads):
-            return recovered
-        return add_clamped(recovered, self.policy.safety.canary_soak)
+            return self.move.recovered or self.now
+        # An autoscaler must not prolong the soak. A Pod that is not healthy is awaited if it is missed.
+        later = (self.move.recovered or self.now) + SECOND
+        verdicts = (verdict for each in self.workloads for verdict in each.soaking)
+        soaking = (each for each in verdicts if each.is_healthy and not each.pod.is_newer(later))
+        return max(soak_end(soaking, self.safety.canary_soak), self.move.recovered or self.now)
 
     @property
     def is_complete(self) -> bool:
@@ -125,42 +142,76 @@ class MovingRotation(GovernedRotation):
     @lazy
     def ending(self) -> Ending | None:
         """Why the move ends in this sync, or None if it continues."""
-        if not self.policy.move_first:
-            return Ending(Reason.MODE_CHANGED, "the RotationPolicy's strategy has changed")
         if self.move.returned is not None:
             return self._end_of_return()
-        if self.aborted or self.pool.is_frozen(self.now):
-            reason = self.abort_reason if self.aborted else Reason.FROZEN
-            return Ending(reason, reason.traits.meaning)
-        if self.read_error is not None:
-            return self._end_of_window()
-        return None if self._must_keep_way_back() else self.reason_to_wind_down
+        if self.reason_to_stop is None or self._must_keep_way_back():
+            return None
+        return self.reason_to_stop
+
+    @property
+    def is_winding_down(self) -> bool:
+        """Whether the move only waits for the Pods that it has evicted."""
+        is_going_back = self.has_failed or self.move.returned is not None
+        return not is_going_back and self.reason_to_stop is not None
 
     def _must_keep_way_back(self) -> bool:
-        """Return whether a moved Pod may still have to be sent back, although the move winds down."""
-        if any(each.outstanding for each in self.workloads):
-            return True
-        # The incident may be the failure of a moved Pod, so a hold must not cut the canary's soak short.
-        ending = self.reason_to_wind_down
-        return ending is not None and ending.reason is Reason.ON_HOLD and self._is_soaking_a_pod()
-
-    def _is_soaking_a_pod(self) -> bool:
-        """Return whether a Pod on a canary's successor has been Ready for less than ``canarySoak``."""
-        if not self._is_canary or self._end_of_window() is not None:
+        """Return whether a moved Pod may still have to come back, although the move has stopped."""
+        if self.has_no_way_back:
             return False
-        since = self.now - self.policy.safety.canary_soak
-        moved = (pod for each in self.workloads for pod in each.working)
-        return any(p.node_name == self.move.successor and changed_after(p, since) for p in moved)
+        is_recent = self.now - (self.move.stopped or self.now) <= self.patience
+        if self.read_error is not None:
+            return is_recent
+        if self.has_failed or any(each.outstanding for each in self.workloads):
+            return True
+        # The Pods of a successor that is lost are about to need another node.
+        if self._lost_successor and has_scout_arrived(self.move, self.workloads):
+            return is_recent
+        return self.now < self.soak_ends
 
     @property
     def _is_canary(self) -> bool:
         return self.lane.to_verify is not None and self.lane.to_verify.canary
 
     @lazy
-    def reason_to_wind_down(self) -> Ending | None:
+    def reason_to_stop(self) -> Ending | None:
         """Why no further Pod is evicted, or None if the move may go on."""
-        if stopped := self._outside_stop():
-            return stopped
+        # An abort comes first, because it also hurries a move that has stopped already.
+        if self.aborted and self._is_abort_confirmed:
+            return Ending(self.abort_reason, self.abort_reason.traits.meaning)
+        # A stop is final, because Pods that the move does not know may have come to the uncordoned node.
+        if self.move.stopped is not None:
+            return stored_ending(self.move.stop_reason, self.move.cause)
+        if stop := self._users_stop() or self._outside_stop():
+            return stop
+        return self._end_of_window() if self.read_error is not None else self._own_stop()
+
+    @property
+    def _is_abort_confirmed(self) -> bool:
+        # An abort leads to evictions, so the request alone is not believed.
+        pool = self.reader.pool(self.pool.name)
+        return pool is not None and pool.lane_of(self.claim.name).abort == self.claim.name
+
+    @property
+    def is_stopped_by_user(self) -> bool:
+        """Whether a user has stopped the move, and so wants no further Pod to be replaced."""
+        return self.aborted or self._users_stop() is not None
+
+    def _users_stop(self) -> Ending | None:
+        if not self.policy.move_first:
+            return Ending(
+                Reason.MODE_CHANGED,
+                "no RotationPolicy with the strategy MoveFirst applies any more",
+            )
+        if self.pool.is_frozen(self.now):
+            return Ending(Reason.FROZEN, Reason.FROZEN.traits.meaning)
+        return None
+
+    def _own_stop(self) -> Ending | None:
+        """Return the reason to stop that lies in the move's workloads or its duration, or None."""
+        waiting = {each.record.key for each in self.workloads if each.to_move}
+        for each in self.workloads:
+            if each.is_given_up and each.record.key in waiting:
+                return Ending(Reason.WORKLOAD_DEGRADED, describe_given_up(self.reader, each))
         for each in self.unfinished:
             if each.is_refused_for(self.patience, self.now):
                 waited = f"{format_go_duration(self.patience)} (safety.recoveryTimeout)"
@@ -174,13 +225,17 @@ class MovingRotation(GovernedRotation):
         return None
 
     def _outside_stop(self) -> Ending | None:
-        """Return the reason to wind down that has nothing to do with the move's workloads, or None."""
+        """Return the reason to stop that has nothing to do with the move's workloads, or None."""
         if self.cancellation is not None:
             return Ending(self.cancellation, self.cancellation.traits.meaning)
         if self.pool.hold is not None:
             return Ending(Reason.ON_HOLD, self.pool.hold.cause)
-        lost = successor_refusal(self.reader, self.pool.name, self.claim, self.move.successor)
+        lost = self._lost_successor
         return None if lost is None else Ending(lost, lost.traits.meaning)
+
+    @property
+    def _lost_successor(self) -> Reason | None:
+        return successor_refusal(self.reader, self.pool.name, self.claim, self.move.successor)
 
     def _end_of_window(self) -> Ending | None:
         recently = self.now - OVERTIME
@@ -191,12 +246,24 @@ class MovingRotation(GovernedRotation):
             return None
         return Ending(Reason.OUTSIDE_WINDOW, "the maintenance window closed more than an hour ago")
 
+    def _is_evidence_stored(self) -> bool:
+        """Return whether the NodePool has all that the return has shown. The move's record is about to go."""
+        current = replace(self.move, workloads=tuple(each.record for each in self.workloads))
+        stored = self.pool.returns.of_claim(self.claim.name)
+        return any(
+            each.at == current.returned and each.failures == current.failures for each in stored
+        )
+
     def _end_of_return(self) -> Ending | None:
         # Without the NodePool's record, the node would lose its protection and be tried again at once.
         if not is_return_recorded(self.pool, self.claim.name, self.move):
             return None
         if self.read_error is not None:
-            is_over = self.aborted or self._end_of_window() is not None
+            is_over = (
+                self.aborted or not self.policy.move_first or self._end_of_window() is not None
+            )
         else:
-            is_over = is_return_over(self.move, self.workloads, self.now)
+            is_over = self._is_evidence_stored() and is_return_over(
+                self.move, self.workloads, self.safety, self.now
+            )
         return Ending(Reason.MOVE_RETURNED, self.move.cause) if is_over else None

@@ -17,12 +17,13 @@ from typing import Any, Final, Generic, TypeVar
 from hooks import names
 from hooks.rotation.checks.guards import may_delete_without_successor
 from hooks.rotation.checks.node_checks import backoff_is_over
-from hooks.rotation.context import GovernedRotation, Rotation, View
+from hooks.rotation.context import Governed, GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reader import CachingReader, Reader
 from hooks.rotation.model.reason_traits import OnDelete
 from hooks.rotation.model.reasons import Reason
@@ -40,14 +41,13 @@ from hooks.rotation.state.annotations import (
     clear_rotation,
     with_lane_keys,
 )
-from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, surge
+from hooks.rotation.steps import drain, finish, move, move_end, rollback, rounds, surge, way_back
 from hooks.rotation.steps.start import begin, give_way
-from hooks.rotation.upkeep.closing import review_closed_nodes
+from hooks.rotation.upkeep.closed_nodes import with_closed_nodes
 from hooks.rotation.upkeep.drift import review_drift_probe
-from hooks.rotation.upkeep.faulty_nodes import close_faulty_nodes
 from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
-from hooks.rotation.upkeep.returns import reopen_after_moves, review_returns
+from hooks.rotation.upkeep.returns import review_returns
 from hooks.rotation.upkeep.setbacks import record_setbacks
 from hooks.rotation.upkeep.verify.lanes import review_rotations
 
@@ -116,14 +116,14 @@ def _if_governed(view: View) -> GovernedRotation | None:
 
 
 def _if_move_has_begun(view: View) -> GovernedRotation | None:
-    rotation = _if_governed(view)
-    if rotation is None or not rotation.claim.is_moving:
+    if view.claim is None or not view.claim.is_moving:
         return None
     # The move's record changes every few seconds, so the request's copy is often out of date.
-    claim = view.reader.claim(rotation.claim.name)
-    if claim is None or claim.uid != rotation.claim.uid or claim.deleting or not claim.is_moving:
+    claim = view.reader.claim(view.claim.name)
+    if claim is None or claim.uid != view.claim.uid or claim.deleting or not claim.is_moving:
         return None
-    return GovernedRotation(view, claim, rotation.governed)
+    # A move that has lost its policy keeps its way back, with the default time limits.
+    return GovernedRotation(view, claim, view.governed or Governed(view.obs, DEFAULT_POLICY))
 
 
 def _if_moving(view: View) -> MovingRotation | None:
@@ -224,6 +224,11 @@ def _must_yield(rotation: GovernedRotation) -> bool:
     )
 
 
+def _needs_no_way_back(rotation: Rotation) -> bool:
+    moving = _if_moving(rotation.view)
+    return moving is None or _cannot_go_on_moving(moving) or moving.ending is not None
+
+
 def _has_no_usable_successor(rotation: GovernedRotation) -> bool:
     """Return whether a rotation that needs a rollback cannot instead go on with a ready successor."""
     # A successor that is ready is used even after readyTimeout, for example after an outage of
@@ -306,7 +311,12 @@ TABLE: Final[tuple[Section[Any], ...]] = (
                 finish.deleted_by_others,
             ),
             Row(Step.EXPIRED, lambda r: r.is_state(ClaimState.EXPIRED), finish.expired),
-            Row(Step.GOVERNANCE_LOST, lambda r: r.view.governed is None, finish.governance_lost),
+            Row(
+                Step.GOVERNANCE_LOST,
+                lambda r: r.view.governed is None,
+                finish.governance_lost,
+                _needs_no_way_back,
+            ),
         ),
     ),
     Section(
@@ -322,8 +332,9 @@ TABLE: Final[tuple[Section[Any], ...]] = (
         _if_moving,
         (
             Row(Step.STOP_MOVE, _always, move_end.stop_move, lambda r: r.ending is not None),
+            Row(Step.MOVE_PODS, _always, way_back.wind_down, lambda r: r.is_winding_down),
             Row(Step.MOVE_PODS, _always, move.await_api_server, lambda r: r.read_error is not None),
-            Row(Step.GO_BACK, _always, move.go_back, lambda r: r.has_failed),
+            Row(Step.GO_BACK, _always, way_back.go_back, lambda r: r.has_failed),
             Row(Step.NEXT_ROUND, _always, rounds.next_round, lambda r: r.needs_next_round),
             Row(Step.DELETE, _always, drain.delete, _may_delete_after_move),
             Row(Step.MOVE_PODS, _always, move.move_pods),
@@ -432,8 +443,14 @@ def decide(obs: Observation, reader: Reader) -> Decision:
         ),
         lane=obs.lane.number,
     )
-    if not obs.last_turn:
-        return replace(decision, examined={**decision.examined, **view.loads.read})
+    if obs.last_turn:
+        decision = _with_upkeep(view, decision)
+    decision = with_closed_nodes(view, decision)
+    return replace(decision, examined={**decision.examined, **view.loads.read})
+
+
+def _with_upkeep(view: View, decision: Decision) -> Decision:
+    obs = view.obs
     # The last decision of a sync also includes the work for the whole NodePool: it removes orphaned
     # annotations and labels, and adds the NodePool's log lines, Events and gauge values.
     decision = with_request_completed_event(obs, decision)
@@ -445,12 +462,7 @@ def decide(obs: Observation, reader: Reader) -> Decision:
     orphans = view.strays
     invalid = report_invalid_annotations(obs)
     short_lead = claims_with_short_lead(view)
-    upkeep = (
-        _upkeep(view, decision)
-        + review_closed_nodes(view, decision)
-        + close_faulty_nodes(view)
-        + reopen_after_moves(view)
-    )
+    upkeep = _upkeep(view, decision)
     return replace(
         decision,
         annotations=pool_changes | _merge_annotations(decision, upkeep),
@@ -463,7 +475,6 @@ def decide(obs: Observation, reader: Reader) -> Decision:
             *invalid.events,
             *pool_warning_events(view, decision, short_lead),
         ),
-        examined={**decision.examined, **upkeep.examined, **view.loads.read},
         figures=compute_gauges(view, decision, short_lead),
     )
 

@@ -41,7 +41,7 @@ def command(*, pool: str, claim: str | None, access: Access, output: str) -> Non
     """Roll back the rotations in progress in the NodePool POOL.
 
     A rotation can be rolled back until noderotation deletes the old NodeClaim, which starts the drain.
-    With the strategy MoveFirst, an abort also stops a move. Pods that have moved stay where they are.
+    With the strategy MoveFirst, an abort also stops a move. Moved Pods that fail go back at once.
     """
     with access.connect() as cluster:
         if claim is not None:
@@ -73,7 +73,8 @@ def _describe_abort(pool: str, claim: Claim) -> str:
     if claim.move is not None:
         return (
             f"{rotation} will be rolled back. noderotation evicts no further Pod, and reopens Node"
-            f" {claim.node_name}. The Pods that have moved are not sent back, even if they fail."
+            f" {claim.node_name}. Failing Pods go back at once. The Node stays protected until"
+            f" each moved Pod is healthy or back."
         )
     return f"{rotation} will be rolled back."
 

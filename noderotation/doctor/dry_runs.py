@@ -24,6 +24,7 @@ from hooks.lazy import lazy
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -33,7 +34,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.state.annotations import record_rotation_start
-from hooks.rotation.state.closed_nodes import close_change, close_faulty_change
+from hooks.rotation.state.closed_nodes import close_change
 from hooks.rotation.state.node_marks import protect_change
 from hooks.rotation.successor.images import WantedImage, images_to_pull
 from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
@@ -332,7 +333,9 @@ class _Trial:
         if not self._policy.move_first:
             return None
         user, sample = self._hook_user, self._sample
-        change = close_faulty_change(sample.node, datetime.now(UTC), sample.claim.name)
+        change = close_change(
+            sample.node, datetime.now(UTC), Closing(Purpose.MOVE, sample.claim.name)
+        )
         if change is None:
             raise CannotCheck(f"The Node {sample.node.name} has the taint {names.CLOSED} already.")
         patch = build_node_patch(sample.node_json, change)
@@ -358,7 +361,9 @@ class _Trial:
         if self._policy.jobs is None:
             return None
         sample = self._sample
-        patch = build_node_patch(sample.node_json, close_change(sample.node, datetime.now(UTC)))
+        patch = build_node_patch(
+            sample.node_json, close_change(sample.node, datetime.now(UTC), Closing(Purpose.JOBS))
+        )
         result = self._patch(NODES.object_path(sample.node.name), patch)
         if result.error is None:
             return None

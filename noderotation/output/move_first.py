@@ -39,6 +39,11 @@ def describe_move(progress: RotationProgress) -> str:
             describe_expiry(claim),
         )
         return " ".join(filter(None, sentences))
+    if move.stopped is not None:
+        return (
+            f"{subject} has stopped, because {move.cause}. noderotation keeps Node {claim.node_name} until"
+            f" each moved Pod is healthy or back, and is waiting for {move.awaited}."
+        )
     text = (
         f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
         f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted."
@@ -60,7 +65,7 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     returned = [each for each in status.safety.returned if each.claim.name not in returning]
     yield from (each.description for each in returned)
     if status.reason is Reason.REPEATED_RETURNS:
-        yield "No further rotation starts in this window, because two moves in a row went back."
+        yield status.detail.partition(". ")[0] + "."
     if returned:
         yield f"{return_advice(status.pool)}."
 

@@ -105,7 +105,7 @@ def _describe_rotations(effects: PauseEffects) -> Iterator[str]:
     if effects.moving:
         yield (
             f"noderotation stops moving Pods off these nodes, and reopens them: {_names(effects.moving)}."
-            " The Pods that have moved are not sent back, unless their return has already begun."
+            " It keeps each node until the moved Pods are healthy, and sends back those that fail."
         )
 
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from hooks.protocol.core import parse_pod
-from hooks.rotation.model.pods import Crash, Pod
+from hooks.rotation.model.pods import STARTING_REASONS, Crash, Pod
 
 MINUTE = timedelta(minutes=1)
 CREATED = datetime(2026, 11, 29, 20, 0, tzinfo=UTC)
@@ -62,5 +62,5 @@ def test_a_restart_without_any_time_is_not_reported() -> None:
 def test_an_error_is_quoted_before_a_container_that_is_only_starting() -> None:
     starting = {"state": {"waiting": {"reason": "ContainerCreating"}}}
     failing = {"state": {"waiting": {"reason": "CreateContainerError", "message": "no"}}}
-    assert not pod_with(starting).has_start_error
+    assert pod_with(starting).problem in STARTING_REASONS
     assert pod_with(starting, failing).problem == "CreateContainerError: no"

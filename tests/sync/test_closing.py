@@ -12,6 +12,7 @@ import pytest
 from hooks import names
 from hooks.cluster.errors import ClusterError, Conflict, OutOfTime, Refused, Unavailable
 from hooks.protocol.core import parse_node
+from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.selection.closing_checks import MAX_NODE_READS
 from hooks.rotation.state.closed_nodes import close_change
 from hooks.rotation.state.node_marks import NodeChange
@@ -332,7 +333,7 @@ def test_a_node_with_a_refused_image_does_not_keep_other_nodes_open() -> None:
 def test_closing_a_closed_node_does_not_restart_its_time() -> None:
     host = busy().nodes[0]
     close(host)
-    change = close_change(parse_node(host), datetime.fromisoformat(NOW))
+    change = close_change(parse_node(host), datetime.fromisoformat(NOW), Closing(Purpose.JOBS))
     assert change == NodeChange({names.DO_NOT_DISRUPT: "true", names.DO_NOT_DISRUPT_OWNED: "true"})
 
 

@@ -10,17 +10,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime
 
-from hooks.rotation.health.controllers import ready_pods_to_move
+from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_pods
 from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.verdict import is_unsteady
 from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.move.retries import slow_anywhere
+from hooks.rotation.state.workloads import workload_key
 
 
 def plan_verification(
@@ -45,6 +49,9 @@ def plan_verification(
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)
     started = claim.started_at if successor is not None else None
+    pods = ready_pods_to_move(reader.pods_on(claim.node_name))
+    timeout = policy.safety.recovery_timeout
+    slow = slow_anywhere(reader) if policy.move_first else ()
     return VerificationRecord(
         claim=claim.name,
         started=(started if isinstance(started, datetime) else obs.now).replace(microsecond=0),
@@ -57,10 +64,16 @@ def plan_verification(
         canary=canary,
         proven=None if canary == unproven else not unproven,
         outdated=claim.drifted and revision in {None, claim.revision},
-        startups=slow_startups(reader.pods_on(claim.node_name)),
+        startups=slow_startups(pods),
         drifted=successor is not None and successor.drifted,
-        versions=version_hashes(ready_pods_to_move(reader.pods_on(claim.node_name))),
+        versions=version_hashes(pods),
+        unsteady=_titles(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
+        slow_anywhere=_titles(pod for pod in pods if slow and workload_key(pod) in slow),
     )
+
+
+def _titles(pods: Iterable[Pod]) -> tuple[str, ...]:
+    return tuple(workload.title for workload in workloads_of_pods(pods))
 
 
 def running_canary(others: Iterable[Lane]) -> str | None:

@@ -99,7 +99,7 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     since = _busy_since(candidate, jobs)
     needs_closing = node.closed or since is not None
     obstacle = (_stranded_pod(rest) or _stranded_follower(candidate, jobs)) if needs_closing else ""
-    return ClosingCheck(obstacle, since, is_idle=node.closed and since is None)
+    return ClosingCheck(obstacle, since)
 
 
 class _WithoutAwaitedPods(CachingReader):
@@ -141,7 +141,9 @@ def _workload_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     # Between two windows, the health of a workload says little about the next window.
     if since is not None and candidate.situation.timetable.calendar.first_open(obs.now) > soon:
         return ""
-    hazards = find_hazards(candidate.reader, safety, candidate.claim, obs.now)
+    hazards = find_hazards(
+        candidate.reader, safety, candidate.claim, obs.now, moves_first=candidate.moves_first
+    )
     policy = candidate.situation.policy
     forced = bool(hazards) and _nears_last_chance(candidate, jobs, hazards)
     hazard = blocking_hazard(hazards, policy, candidate.claim, soon, last_chance=forced)

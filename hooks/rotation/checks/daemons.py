@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from hooks.rotation.checks.drain_blockers import join_for_event
 from hooks.rotation.checks.hazards import Hazard, health_unknown
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, ready_pods_to_move, version_of
-from hooks.rotation.health.evidence import version_fails_on_old_node
 from hooks.rotation.health.revisions import revision_of
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
@@ -13,6 +14,8 @@ from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, Rea
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
+
+_MAX_NODES_TO_READ: Final = 20
 
 
 def daemon_hazard(reader: Reader, claim: Claim, host: Node) -> Hazard | None:
@@ -67,8 +70,11 @@ def _fails_there(reader: Reader, claim: Claim, old: Pod, new: Pod, host: Node) -
         # Once the node with the stuck Pod has been rotated, the rollout is stuck on that node's successor.
         return bool(ready_pods_to_move(reader.pods_on(name)))
 
-    siblings = (pod for pod in pods if _owner(pod) == _owner(new))
-    return not version_fails_on_old_node(new, siblings, is_old)
+    siblings = [pod for pod in pods if _owner(pod) == _owner(new)]
+    if any(pod.ready for pod in siblings):
+        return True
+    nodes = sorted({pod.node_name for pod in siblings} - {"", host.name})
+    return not any(map(is_old, nodes[:_MAX_NODES_TO_READ]))
 
 
 def _belongs_on(reader: Reader, pod: Pod, host: Node) -> bool:

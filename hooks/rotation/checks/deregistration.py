@@ -112,6 +112,14 @@ def is_only_target_in_pool(reader: Reader, claim: Claim) -> bool:
     return not any(map(_is_in_load_balancers, others))
 
 
+def may_leave_at_once(reader: Reader, claim: Claim, node: Node, successor: Node | None) -> bool:
+    """Return whether the load balancers are known to have other targets than the Node, for every Service."""
+    has_successor = successor is not None and _is_in_load_balancers(successor)
+    if not has_successor and is_only_target_in_pool(reader, claim):
+        return False
+    return _find_obstacle(reader, node, None) is None
+
+
 def why_node_is_needed(reader: Reader, node: Node) -> str:
     """Return the clause that names a Service whose only working target is the Node, or else ""."""
     obstacle = _find_obstacle(reader, node, None)

@@ -7,12 +7,15 @@ the NodePool.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.hazards import health_unknown
+from hooks.rotation.health.blame import Witness, against_the_revision, blame
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.health.recovery import quote_pod
+from hooks.rotation.health.verdict import RECENT, time_to_fail
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodepool import Pool
@@ -20,11 +23,13 @@ from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.move.retries import witnesses_of
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.state.workloads import workload_key
 
 _REST_OF_THE_WINDOW: Final = timedelta(hours=12)
 """How long after a rotation several failing workloads stop all drains, even that of an expiring node."""
-_LONGEST_OBSERVATION: Final = timedelta(hours=1)
 
 
 def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[FailingPod]:
@@ -49,12 +54,12 @@ def blocker_of_any_drain(
         until = add_clamped(now, _REST_OF_THE_WINDOW)
         return _blocker(evidence[0], until, "The new nodes appear to be faulty")
     for failure in failures:
-        if now < failure.lasting_from:
-            time = format_timestamp(failure.lasting_from)
+        if now < failure.verdict.deadline:
+            time = format_timestamp(failure.verdict.deadline)
             consequence = f"No node is drained until the Pod has recovered, or until {time}"
-            return _blocker(failure, failure.lasting_from, consequence)
+            return _blocker(failure, failure.verdict.deadline, consequence)
     recent = [each for each in failures if now - each.rotation.started < _REST_OF_THE_WINDOW]
-    if _count_workloads(recent) > 1:
+    if _concern_the_nodepool(recent):
         until = add_clamped(min(each.rotation.started for each in recent), _REST_OF_THE_WINDOW)
         return _several_fail(recent, until)
     return None
@@ -74,9 +79,9 @@ def blocker_while_there_is_time(
     ``failures`` have passed :func:`blocker_of_any_drain`. ``running`` are the other lanes' rotations.
     """
     # These reasons have no end of their own.
-    again = add_clamped(now, _LONGEST_OBSERVATION)
+    again = add_clamped(now, RECENT)
     # A registry can be down for days. But two workloads can also just be broken, and stay so for ever.
-    if _count_workloads(failures) > 1 and pool.is_under_suspicion:
+    if _concern_the_nodepool(failures) and pool.is_under_suspicion:
         return _several_fail(failures, again)
     counted = [each for each in failures if each.counts_at(now)]
     if not counted:
@@ -85,9 +90,9 @@ def blocker_while_there_is_time(
     consequence = "noderotation rotates one node at a time while this lasts"
     if running:
         return _blocker(counted[0], again, consequence)
-    time_to_fail = max(each.time_to_fail for each in counted)
+    longest = max(time_to_fail(each.pod) for each in counted)
     ends = (each.completed or each.started for each in pool.watch.rotations)
-    until = add_clamped(max(ends, default=now), min(2 * time_to_fail, _LONGEST_OBSERVATION))
+    until = add_clamped(max(ends, default=now), min(2 * longest, RECENT))
     return _blocker(counted[0], until, consequence) if now < until else None
 
 
@@ -96,24 +101,35 @@ def evidence_for_a_halt(
 ) -> list[FailingPod]:
     """Return the failures that together show that the new nodes are faulty, or an empty list.
 
-    That takes two workloads, or one workload on two nodes, from ``failureThreshold`` rotations.
+    They must come from ``failureThreshold`` rotations. The NodePool's returns add to the evidence.
     """
     # A rotation that is still in its lane gets its own verdict first.
     watched = {rotation.claim for rotation in pool.watch.rotations}
-    by_image: dict[str, list[FailingPod]] = {}
-    for failure in failures:
-        rotation = failure.rotation
-        if failure.counts_at(now) and rotation.claim in watched:
-            by_image.setdefault(rotation.new.image if rotation.new else "", []).append(failure)
-    for same_image in by_image.values():
-        rotations = {failure.rotation.claim for failure in same_image}
-        # If nothing has changed, the two workloads on one node may just both be broken.
-        is_rolled_out = any(failure.rotation.changes_revision for failure in same_image)
-        nodes = {failure.pod.node_name for failure in same_image}
-        witnesses = len(same_image) if is_rolled_out else len(nodes)
-        if witnesses > 1 and len(rotations) >= safety.failure_threshold:
-            return same_image
-    return []
+    counted = [each for each in failures if each.counts_at(now) and each.rotation.claim in watched]
+    returned = witnesses_of(each for each in pool.returns.moves if each.revision is not None)
+    witnesses = against_the_revision([*returned, *map(_witness_of, counted)])
+    evidence = [each for each in counted if _witness_of(each) in witnesses]
+    rotations = {each.rotation.claim for each in evidence}
+    return evidence if len(rotations) >= safety.failure_threshold else []
+
+
+def _witness_of(failure: FailingPod) -> Witness:
+    rotation = failure.rotation
+    return Witness(
+        workload_key(failure.pod),
+        failure.pod.node_name,
+        failure.verdict.cause,
+        rotation.new.image if rotation.new else "",
+        changes_revision=rotation.changes_revision,
+        works_on_old_node=failure.works_on_old_node,
+    )
+
+
+def _concern_the_nodepool(failures: Sequence[FailingPod]) -> bool:
+    """Return whether several workloads fail, and none has a known fault of its own."""
+    # Whether the revision is to blame is decided with the halt.
+    witnesses = [replace(_witness_of(each), cause=Cause.UNKNOWN) for each in failures]
+    return blame(witnesses) is not Cause.WORKLOAD
 
 
 def describe_moved_pod(failure: FailingPod) -> str:

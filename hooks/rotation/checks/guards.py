@@ -15,7 +15,12 @@ from __future__ import annotations
 
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
-from hooks.rotation.checks.move_checks import move_is_permitted, node_may_be_tried_again
+from hooks.rotation.checks.move_checks import (
+    move_is_permitted,
+    node_may_be_tried_again,
+    returns_allow_rotations,
+    revision_is_not_at_fault,
+)
 from hooks.rotation.checks.pool_checks import (
     last_rotation_is_verified,
     not_halted,
@@ -99,6 +104,9 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     # So may the response that ends a stopped move. The next attempt must wait for the moved Pods.
     if blocker is None and claim.state is None and _verifies_own_attempt(situation.lane):
         blocker = last_rotation_is_verified(situation)
+    # Another lane's return, or this attempt's own successor, can show that a move would fail.
+    if blocker is None and claim.move is None:
+        blocker = returns_allow_rotations(situation) or revision_is_not_at_fault(situation, claim)
     if blocker is not None:
         return blocker.reason
     if situation.lane.for_drift == claim.name and not is_due(
@@ -222,9 +230,11 @@ def is_dead(reader: Reader, claim: Claim) -> bool:
 def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) -> Reason | None:
     """Return why the old node is still needed as the way back, or None if the Pods are replaced."""
     move = claim.move
-    if not isinstance(move, MoveState) or move.returned is not None or move.ended:
+    if not isinstance(move, MoveState) or not move.is_advancing:
         return Reason.MOVING_PODS
-    workloads = read_progress(reader, move, claim.node_name, write.now)
+    workloads = read_progress(
+        reader, move, claim.node_name, write.policy.safety.recovery_timeout, write.now
+    )
     if any(each.outstanding for each in workloads) and not is_dead(reader, claim):
         return Reason.MOVING_PODS
     return successor_refusal(reader, write.pool, claim, move.successor)

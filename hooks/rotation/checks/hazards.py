@@ -42,6 +42,7 @@ from hooks.rotation.checks.lasting import (
     outlook_of_protection,
     outlook_of_shortage,
 )
+from hooks.rotation.checks.rounds import pods_of_all_rounds
 from hooks.rotation.health.controllers import (
     belongs_to,
     first_unready_predecessor,
@@ -102,6 +103,9 @@ def find_hazards(
     """
     pods = [pod for pod in pods_to_drain(reader.pods_on(claim.node_name)) if not pod.deleting]
     budgets = read_budgets(reader, safety, pods)
+    moved: frozenset[str] = frozenset()
+    if moves_first and any(_why_deleted_at_once(pod, claim) for pod in pods):
+        moved = frozenset(pod.key for pod in pods_of_all_rounds(reader, safety, claim, now))
     if moves_first:
         # A move evicts the hung Pods first, and their replacements are expected to open the PDB.
         hung = hung_pods(pods, safety.recovery_timeout, now)
@@ -110,7 +114,7 @@ def find_hazards(
     for pod in (pod for pod in pods if pod.surge_for is None):
         found += _protection_hazards(pod, claim, now)
         try:
-            found += _eviction_hazards(_Drain(reader, safety, claim, pods), pod, budgets)
+            found += _eviction_hazards(_Drain(reader, safety, claim, pods, moved), pod, budgets)
         except ReadTimeoutError:
             raise
         except ReadError as error:
@@ -248,6 +252,12 @@ class _Drain(NamedTuple):
     safety: Safety
     claim: Claim
     pods: Sequence[Pod]
+    moved: frozenset[str]
+    """The Pods that noderotation evicts first. Karpenter's rules apply only to the others."""
+
+    def why_deleted_at_once(self, pod: Pod) -> str:
+        """Return why Karpenter would delete the Pod without an eviction, or else ""."""
+        return "" if pod.key in self.moved else _why_deleted_at_once(pod, self.claim)
 
 
 def _eviction_hazards(drain: _Drain, pod: Pod, budgets: Sequence[Budget]) -> Iterator[Hazard]:
@@ -265,7 +275,7 @@ def _eviction_hazards(drain: _Drain, pod: Pod, budgets: Sequence[Budget]) -> Ite
     if not pod.ready and not is_kept_although_unready(reader, drain.claim, pod, matching):
         return
     # Neither an operator nor the graceful drain learns of a deletion that is not an eviction.
-    is_evicted = not _why_deleted_at_once(pod, drain.claim)
+    is_evicted = not drain.why_deleted_at_once(pod)
     binding = [
         pdb
         for pdb in matching
@@ -306,7 +316,7 @@ def _why_deleted_at_once(pod: Pod, claim: Claim) -> str:
 def _budget_hazards(drain: _Drain, pod: Pod, budget: Budget) -> Iterator[Hazard]:
     """Yield a hazard if the drain would have to override the Pod's only PDB."""
     reader = drain.reader
-    at_once = _why_deleted_at_once(pod, drain.claim)
+    at_once = drain.why_deleted_at_once(pod)
     covered = f"is covered by PodDisruptionBudget {budget.name}"
     if budget.stale:
         why = f"the status of PodDisruptionBudget {budget.name} is out of date"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
+from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate, PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
@@ -11,15 +12,24 @@ from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.retries import (
     is_in_last_window,
     next_attempt_at,
+    nodepool_waits_until,
     returns_of_workloads,
-    window_ended_until,
+    revision_blocks_until,
 )
 from hooks.rotation.move.wording import return_advice
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import last_start
+from hooks.rotation.state.halt import name_image
+
+_BLAME: Final = {
+    Cause.REVISION: "moved Pods have failed only on the new nodes",
+    Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
+    Cause.UNKNOWN: "several workloads have failed when they were moved",
+}
 
 
 def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
@@ -36,19 +46,35 @@ def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | 
     return StartBlocker(Reason.MOVE_NOT_PERMITTED, until, problem)
 
 
-def returns_have_not_ended_the_window(situation: PoolSituation) -> StartBlocker | None:
-    """Return a blocker for the rest of a window in which two moves in a row have gone back, else None."""
+def returns_allow_rotations(situation: PoolSituation) -> StartBlocker | None:
+    """Return a blocker while the returns of this window concern the whole NodePool, else None."""
     pool = situation.pool
     if not situation.policy.move_first or not pool.returns.moves:
         return None
-    until = window_ended_until(situation.timetable, pool)
+    until, cause = nodepool_waits_until(situation.timetable, pool)
     if situation.now >= until:
         return None
     detail = (
-        "No further rotation starts in this maintenance window, because two moves in a row went back."
-        f" {pool.returns.moves[-1].cause} {return_advice(situation.pool.name)}"
+        f"No further rotation starts before {format_timestamp(until)}, because {_BLAME[cause]}."
+        f" {pool.returns.moves[-1].cause} {return_advice(pool.name)}"
     )
     return StartBlocker(Reason.REPEATED_RETURNS, until, detail)
+
+
+def revision_is_not_at_fault(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker while the node waits for the repair of a revision that returns have blamed."""
+    pool = situation.pool
+    latest = situation.return_against_the_revision
+    if latest is None:
+        return None
+    until = revision_blocks_until(situation.timetable, latest, claim)
+    if situation.now >= until:
+        return None
+    detail = (
+        f"The node waits for another image or template, because {_BLAME[Cause.REVISION]}. The new image is"
+        f" {name_image(latest.revision)}. {latest.cause} {return_advice(pool.name)}"
+    )
+    return StartBlocker(Reason.WAITING_AFTER_RETURN, until, detail)
 
 
 def node_may_be_tried_again(situation: PoolSituation, claim: Claim) -> StartBlocker | None:

@@ -26,7 +26,8 @@ from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
 from hooks.rotation.checks.move_checks import (
     move_is_permitted,
     node_may_be_tried_again,
-    returns_have_not_ended_the_window,
+    returns_allow_rotations,
+    revision_is_not_at_fault,
     workloads_may_be_tried_again,
 )
 from hooks.rotation.checks.node_checks import (
@@ -148,7 +149,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     PoolCheck(last_rotation_is_verified, routine=True),
     PoolCheck(no_canary_is_running, routine=True),
     PoolCheck(failure_pause_is_over, routine=True),
-    PoolCheck(returns_have_not_ended_the_window),
+    PoolCheck(returns_allow_rotations),
     PoolCheck(pool_is_ready),
     # The dry run is the last check of the NodePool, because it reports what would start otherwise.
     PoolCheck(not_a_dry_run, reopens=True),
@@ -158,6 +159,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     ClaimCheck(claim_is_due),
     ClaimCheck(backoff_is_over),
     ClaimCheck(node_may_be_tried_again),
+    ClaimCheck(revision_is_not_at_fault),
     ClaimCheck(move_is_permitted),
     NodeCheck(node_exists),
     NodeCheck(not_opted_out),

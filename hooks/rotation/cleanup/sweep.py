@@ -35,6 +35,7 @@ POOL_KEYS: Final = (
     names.HEALTH_UNKNOWN,
     names.HOLD,
     names.RETURNS,
+    names.SLOW_ANYWHERE,
     names.MOVE_CHECK,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,

@@ -7,56 +7,56 @@ cost grows neither with the NodePool nor with the number of workloads.
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
+from datetime import datetime
+from functools import partial
 from typing import Final
 
-from hooks.rotation.health.controllers import read_pods, ready_pods_to_move, workload_of
-from hooks.rotation.health.evidence import lacks_an_object, may_lack_its_registry
-from hooks.rotation.health.recovery import is_newer, is_restarting, time_to_recover
+from hooks.rotation.health.blame import fails_on_old_node_too, works_on_old_node
+from hooks.rotation.health.controllers import (
+    read_health,
+    read_pods,
+    workload_of,
+)
+from hooks.rotation.health.recovery import (
+    terms_after_drain,
+)
 from hooks.rotation.health.revisions import claim_of_node
+from hooks.rotation.health.verdict import RECENT, Terms, judge
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
-from hooks.rotation.model.durations import ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _OLDEST: Final = 2
 """How many of the first rotations are watched. A fault that takes long to show shows there first."""
 _LATEST: Final = 3
 _MAX_FAILURES_PER_NODE: Final = 3
-_MAX_SIBLINGS: Final = 3
 _READY_PER_UNREADY: Final = 3
-_LOSS_COUNTS_FOR: Final = timedelta(hours=1)
-_FIRST_REPORT: Final = timedelta(seconds=10)
 
 
 @dataclass(frozen=True, slots=True)
 class FailingPod:
     """A moved Pod that fails or restarts on its new node, and has no known fault of its own."""
 
-    pod: Pod
+    verdict: Verdict
     workload: Workload
     rotation: VerificationRecord
     """The rotation that moved Pods to the Pod's node."""
-    lasting_from: datetime
-    """From when the failure is more than a slow or bumpy start, or a single crash."""
-    blames_node: bool
-    """Whether the failure is evidence against the node's revision, once it is lasting."""
+    works_on_old_node: bool = False
 
     @property
-    def time_to_fail(self) -> timedelta:
-        """How long the Pod worked before it failed. This is zero if it never worked."""
-        crash = self.pod.last_crash
-        return _ready_for(self.pod) if crash is None else crash.ran
+    def pod(self) -> Pod:
+        """The Pod that fails."""
+        return self.verdict.pod
 
     def counts_at(self, now: datetime) -> bool:
-        """Return whether the failure counts against the node's revision."""
-        return self.blames_node and self.lasting_from <= now
+        """Return whether the failure has lasted, and points to the node's revision."""
+        return self.verdict.cause is Cause.REVISION and self.verdict.deadline <= now
 
 
 def first_and_last(rotations: Sequence[VerificationRecord]) -> list[VerificationRecord]:
@@ -65,7 +65,7 @@ def first_and_last(rotations: Sequence[VerificationRecord]) -> list[Verification
 
 
 def steady_pods(record: VerificationRecord, pods: Sequence[Pod]) -> list[Pod]:
-    """Return the Pods whose workloads were healthy before the rotation, and still have the same version."""
+    """Return the first Pod of each workload that was healthy before, and still has the same version."""
     # Some workloads always have Pods that are not Ready, such as standby replicas or Jobs that start. One
     # hung Pod among many does not make a workload one of those.
     steady = {
@@ -73,13 +73,14 @@ def steady_pods(record: VerificationRecord, pods: Sequence[Pod]) -> list[Pod]:
         for each in record.workloads
         if not each.finite and each.unready * _READY_PER_UNREADY <= each.ready
     }
-    return [
-        pod
-        for pod in pods
-        if (workload := workload_of(pod)) is not None
-        and workload.identity in steady
-        and has_same_version(pod, record)
-    ]
+    # A release that follows the graceful drain's restart inherits the restart's annotation, but its Pods
+    # are created later.
+    first: dict[Workload, Pod] = {}
+    for pod in sorted(pods, key=lambda pod: (str(pod.created), pod.key)):
+        workload = workload_of(pod)
+        if workload is not None and workload.identity in steady and has_same_version(pod, record):
+            first.setdefault(workload, pod)
+    return list(first.values())
 
 
 def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> list[FailingPod]:
@@ -94,9 +95,7 @@ def find_failures(reader: Reader, pool: Pool, safety: Safety, now: datetime) -> 
     failures = []
     for node, rotation in by_node.items():
         found = _failures_on(reader, node, rotation, versions, safety, now)
-        failures += _one_for_each_workload(found) or _loss_on(
-            reader, node, rotation, versions, safety, now
-        )
+        failures += _one_for_each_workload(found)
     return failures
 
 
@@ -131,125 +130,57 @@ def _failures_on(
     safety: Safety,
     now: datetime,
 ) -> Iterator[FailingPod]:
-    pods = sorted(reschedulable_pods(reader.pods_on(node)), key=lambda pod: pod.key)
-    runs_workloads = any(not is_restarting(pod, now) for pod in ready_pods_to_move(pods))
-    for pod in (pod for pod in pods if is_failing(pod, now)):
+    pods = sorted(reader.pods_on(node), key=lambda pod: pod.key)
+    running = {pod.key for pod in reschedulable_pods(pods) if not pod.deleting}
+    runs_workloads = any(judge(pod, now).is_healthy for pod in pods if pod.key in running)
+    losses = []
+    has_failure = False
+    for pod in pods:
         workload = workload_of(pod)
-        if workload is None or version_hash(pod) not in versions or lacks_an_object(pod):
+        if workload is None or judge(pod, now, Terms(safety.recovery_timeout)).is_healthy:
             continue
-        lasting_from = add_clamped(
-            _failing_since(pod, now), time_to_recover(rotation, safety, workload)
+        terms = replace(
+            terms_after_drain(rotation, safety, workload),
+            is_new_version=version_hash(pod) not in versions,
+            has_healthy_neighbour=runs_workloads,
         )
-        # A Pod that has never been Ready, and that reports no error, may just be starting.
-        is_visible = pod.has_start_error or is_restarting(pod, now) or _ready_for(pod)
-        if not is_visible and now < lasting_from:
+        verdict = judge(pod, now, terms)
+        if not verdict.is_failing or verdict.cause is Cause.WORKLOAD:
             continue
-        # A single crash that has not repeated by now is over.
-        if pod.ready and not _keeps_restarting(pod, now) and lasting_from <= now:
-            continue
-        if _fails_on_old_node_too(reader, pod, workload, rotation, now):
-            continue
-        blames_node = _blames_node(pod, rotation, runs_workloads=runs_workloads)
-        yield FailingPod(pod, workload, rotation, lasting_from, blames_node)
+        failure = FailingPod(verdict, workload, rotation)
+        if verdict.sign is Sign.LOST and now - verdict.since < RECENT:
+            losses.append(failure)
+        elif pod.key in running and (
+            compared := _compared_with_siblings(reader, failure, terms, now)
+        ):
+            has_failure = True
+            yield compared
+    # Any node can be lost, so all its Pods count as one.
+    if losses and not has_failure:
+        # A lost Pod is the node's doing, so no sibling has to show that the workload works.
+        yield replace(losses[0], works_on_old_node=True)
 
 
-def _loss_on(
-    reader: Reader,
-    node: str,
-    rotation: VerificationRecord,
-    versions: Container[str],
-    safety: Safety,
-    now: datetime,
-) -> list[FailingPod]:
-    """Return one failure if the kubelet has recently evicted a moved Pod, or has died with one on it.
-
-    Such a Pod is replaced instead of restarted. Any node can be lost, so all its Pods count as one.
-    """
-    for pod in sorted(reader.pods_on(node), key=lambda pod: pod.key):
-        is_abandoned = isinstance(pod.ends_by, datetime) and pod.ends_by + _FIRST_REPORT < now
-        if not (pod.phase == "Failed" or is_abandoned) or not pod.unready:
-            continue
-        workload = workload_of(pod)
-        if workload is None or version_hash(pod) not in versions:
-            continue
-        since = _failing_since(pod, now)
-        # A Pod that fails while it shuts down has only been deleted.
-        if now - since < _LOSS_COUNTS_FOR and _has_failed_before_deletion(pod, since):
-            lasting_from = add_clamped(since, time_to_recover(rotation, safety, workload))
-            return [FailingPod(pod, workload, rotation, lasting_from, rotation.changes_revision)]
-    return []
-
-
-def _has_failed_before_deletion(pod: Pod, failed: datetime) -> bool:
-    return not isinstance(pod.ends_by, datetime) or failed < pod.ends_by - pod.grace
-
-
-def is_failing(pod: Pod, now: datetime) -> bool:
-    """Return whether the Pod is not Ready, or is Ready only between two crashes."""
-    return not pod.deleting and (not pod.ready or is_restarting(pod, now))
-
-
-def _ready_for(pod: Pod) -> timedelta:
-    """Return how long after its start a Pod turned unready, or zero if it has never been Ready."""
-    if pod.phase == "Pending" or not pod.unready:
-        return ZERO
-    if not isinstance(pod.started, datetime) or not isinstance(pod.ready_since, datetime):
-        return ZERO
-    # The kubelet first sets the Ready condition to False when it accepts the Pod.
-    span = pod.ready_since - pod.started
-    return span if span > _FIRST_REPORT else ZERO
-
-
-def _keeps_restarting(pod: Pod, now: datetime) -> bool:
-    return pod.last_crash is not None and pod.last_crash.restarts > 1 and is_restarting(pod, now)
-
-
-def _failing_since(pod: Pod, now: datetime) -> datetime:
-    # Each restart changes the Ready condition, so that does not show when a crash loop began.
-    from_the_start = pod.phase == "Pending" or _keeps_restarting(pod, now)
-    times = (pod.created,) if from_the_start else (pod.ready_since, pod.created)
-    return next((at for at in times if isinstance(at, datetime)), now)
-
-
-def _blames_node(pod: Pod, rotation: VerificationRecord, *, runs_workloads: bool) -> bool:
-    if may_lack_its_registry(pod):
-        return False
-    if not runs_workloads:
-        return True
-    # A Pod that waits without an error can lack a volume's Secret, which only its Events show.
-    if pod.phase == "Pending" and not pod.has_start_error and pod.last_crash is None:
-        return False
-    # The node works for other Pods, so it is to blame only if it differs from the Pod's old node.
-    return rotation.changes_revision
-
-
-def _fails_on_old_node_too(
-    reader: Reader, pod: Pod, workload: Workload, rotation: VerificationRecord, now: datetime
-) -> bool:
-    """Return whether another Pod of the workload fails on a node that lacks what is being rolled out."""
+def _compared_with_siblings(
+    reader: Reader, failure: FailingPod, terms: Terms, now: datetime
+) -> FailingPod | None:
+    """Return the failure with what the workload's other Pods show, or None if they explain it."""
+    rotation = failure.rotation
+    try:
+        siblings = [judge(pod, now, terms) for pod in read_pods(reader, failure.workload)]
+    except ListTooLongError:
+        return replace(failure, works_on_old_node=read_health(reader, failure.workload).ready > 0)
     if not rotation.changes_revision:
-        return False
-    siblings: Sequence[Pod] = ()
-    with suppress(ListTooLongError):
-        siblings = read_pods(reader, workload)
-    alike = [other for other in siblings if _fails_like(other, pod, rotation, now)]
-    # The Pods that no watched rotation has moved are the most likely to be on old nodes.
-    alike.sort(key=lambda other: (str(other.created), other.key))
-    nodes = [name for name in dict.fromkeys(p.node_name for p in alike) if name != pod.node_name]
-    return any(_is_old_node(reader, name, rotation) for name in nodes[:_MAX_SIBLINGS])
+        unmoved = (each for each in siblings if not each.pod.is_newer(rotation.started))
+        return replace(failure, works_on_old_node=any(each.is_healthy for each in unmoved))
+    is_old = partial(_is_old_node, reader, rotation)
+    if fails_on_old_node_too(failure.verdict, siblings, is_old, rotation.started):
+        return None
+    return replace(failure, works_on_old_node=works_on_old_node(failure.verdict, siblings, is_old))
 
 
-def _fails_like(other: Pod, pod: Pod, rotation: VerificationRecord, now: datetime) -> bool:
-    if not other.node_name:
-        return False
-    if is_restarting(other, now) or other.has_start_error:
-        return True
-    # A Pod that hangs on an old node explains no crash, and one that is only starting explains nothing.
-    is_only_unready = not (is_restarting(pod, now) or pod.has_start_error)
-    return is_only_unready and not other.ready and not is_newer(other, rotation.started)
-
-
-def _is_old_node(reader: Reader, name: str, rotation: VerificationRecord) -> bool:
+def _is_old_node(reader: Reader, rotation: VerificationRecord, name: str) -> bool:
+    """Return whether the named Node lacks what is being rolled out."""
     claim = claim_of_node(reader, reader.node(name))
     if claim is None or rotation.new is None:
         return False

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -17,46 +18,26 @@ from hooks.rotation.health.controllers import (
     workload_of,
     workloads_of_pods,
 )
+from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, startup_time
+from hooks.rotation.health.versions import has_same_version
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.model.verdicts import Verdict
 
 SLOW_STARTUP: Final = timedelta(minutes=5)
-MAX_STARTUP: Final = timedelta(hours=3)
-"""A Pod that turned Ready later than this after its creation is taken to have been Ready before."""
-_MANY_RESTARTS: Final = 10
-_RECENTLY: Final = timedelta(hours=1)
-_RUN_PER_RESTART: Final = timedelta(hours=1)
-"""How long a container may have run for each of its restarts, for its crashes to form a pattern."""
 _MAX_QUOTE_LENGTH: Final = 200
 
 
-def is_stable(pod: Pod, now: datetime) -> bool:
-    """Return whether the Pod has not been restarting, so that a failure after its move means something."""
-    if pod.restarts <= 1:
-        return True
-    return pod.restarts < _MANY_RESTARTS and not changed_after(pod, now - _RECENTLY)
-
-
-def is_restarting(pod: Pod, now: datetime) -> bool:
-    """Return whether a container of the Pod has crashed, and has not yet run twice as long as before."""
-    crash = pod.last_crash
-    # Healthy containers crash now and then. Such a crash after a long run ends with the restart.
-    if crash is None or crash.ran / max(crash.restarts, 1) > _RUN_PER_RESTART:
-        return False
-    return crash.restarted is None or now - crash.restarted < 2 * crash.ran
-
-
 def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Workload]:
-    """Yield each workload that has a stable, Ready Pod on the Node, with its current numbers of Pods."""
+    """Yield each workload that has a Ready Pod on the Node, with its current numbers of Pods."""
     # A Pod whose template names its node cannot recover anywhere else.
-    pods = (p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation)
-    stable = [pod for pod in pods if is_stable(pod, now)]
-    workloads = workloads_of_pods(stable)
+    pods = [p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation]
+    workloads = workloads_of_pods(pods)
     with suppress(ReadError):
-        workloads = read_workloads(reader, stable)
+        workloads = read_workloads(reader, pods)
     for workload in workloads:
         try:
             health = read_health(reader, workload)
@@ -67,7 +48,9 @@ def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Wor
             # there is no count to compare with afterwards.
             continue
         if health.size:
-            ready = health.ready - sum(pod.ready and not is_stable(pod, now) for pod in health.pods)
+            # A Pod on another node that is Ready only between its crashes must not be awaited.
+            others = (pod for pod in health.pods if pod.ready and pod.node_name != node)
+            ready = health.ready - sum(judge(pod, now).is_failing for pod in others)
             yield workload._replace(ready=max(ready, 1), unready=health.unready)
 
 
@@ -75,18 +58,10 @@ def slow_startups(pods: Iterable[Pod]) -> tuple[tuple[str, int], ...]:
     """Return the title of each workload whose Pods started slowly, with the seconds of the slowest Pod."""
     found: dict[str, int] = {}
     for pod in ready_pods_to_move(pods):
-        took = startup_time(pod)
+        took = startup_time(pod) or ZERO
         if took > SLOW_STARTUP and (workload := workload_of(pod)):
             found[workload.title] = max(found.get(workload.title, 0), took.seconds)
     return tuple(sorted(found.items()))
-
-
-def startup_time(pod: Pod) -> timedelta:
-    """Return how long a Ready Pod took to become Ready, or zero if that is unknown."""
-    if not isinstance(pod.ready_since, datetime) or not isinstance(pod.created, datetime):
-        return ZERO
-    took = pod.ready_since - pod.created
-    return took if took <= MAX_STARTUP else ZERO
 
 
 def startup_allowance(record: VerificationRecord, workload: Workload) -> timedelta:
@@ -110,6 +85,8 @@ def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
     # An operator may be slow to recreate a Pod, so fewer Pods do not yet mean that fewer are wanted.
     unknown = health.wanted is None and not workload.finite
     missing = min(workload.ready, workload.ready if unknown else health.size) - health.ready
+    # The verdict calls no Pod healthy whose status does not say so.
+    missing += sum(pod.ready and pod.is_newer(since) and not pod.has_status for pod in health.pods)
     if missing > 0 and workload.finite:
         with suppress(ListTooLongError):
             if _new_pods_run(read_pods(reader, workload), since):
@@ -123,36 +100,31 @@ def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
     Short-lived Pods are never all Ready at the same time, so one Ready Pod is enough. It must be among the
     oldest, or a Pod that runs on an old node would hide one that is stuck on a new node.
     """
-    new = [pod for pod in pods if pod.node_name and is_newer(pod, since)]
+    new = [pod for pod in pods if pod.node_name and pod.is_newer(since)]
     first = min((pod.created for pod in new if isinstance(pod.created, datetime)), default=None)
     return any(pod.ready and pod.created == first for pod in new)
 
 
-def has_relapsed(
-    reader: Reader, record: VerificationRecord, workload: Workload, recovered: datetime
-) -> bool:
-    """Return whether a Pod that the move created before the time ``recovered`` is unready again.
-
-    Pods that an autoscaler or a rollout has created since then do not count.
-    """
-    return not workload.finite and any(
-        not pod.ready and not is_newer(pod, recovered)
-        for pod in moved_pods(reader, record, workload)
+def terms_after_drain(record: VerificationRecord, safety: Safety, workload: Workload) -> Terms:
+    """Return the terms on which the Pods of one of the rotation's workloads are judged."""
+    return Terms(
+        safety.recovery_timeout,
+        startup_allowance(record, workload),
+        was_unsteady=workload.title in record.unsteady,
+        is_slow_anywhere=workload.title in record.slow_anywhere,
+        changes_revision=record.changes_revision,
     )
 
 
-def may_be_crash_looping(
-    reader: Reader, record: VerificationRecord, workload: Workload, soak: timedelta, now: datetime
-) -> bool:
-    """Return whether a moved Pod has crashed, and has not been Ready for long enough since."""
-    if workload.finite:
-        return False
-    for pod in moved_pods(reader, record, workload):
-        if is_restarting(pod, now):
-            return True
-        if (record.relapsed or pod.restarts) and changed_after(pod, now - soak):
-            return True
-    return False
+def judge_moved_pods(
+    reader: Reader, record: VerificationRecord, safety: Safety, workload: Workload, now: datetime
+) -> list[Verdict]:
+    """Return the verdicts on those of the workload's Pods that were created since the rotation started."""
+    terms = terms_after_drain(record, safety, workload)
+    return [
+        judge(pod, now, replace(terms, is_new_version=not has_same_version(pod, record)))
+        for pod in moved_pods(reader, record, workload)
+    ]
 
 
 def pods_after_drain(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
@@ -167,7 +139,7 @@ def pods_after_drain(reader: Reader, record: VerificationRecord, workload: Workl
 def moved_pods(reader: Reader, record: VerificationRecord, workload: Workload) -> list[Pod]:
     """Return those of the workload's Pods that were created since the rotation started."""
     return [
-        pod for pod in pods_after_drain(reader, record, workload) if is_newer(pod, record.started)
+        pod for pod in pods_after_drain(reader, record, workload) if pod.is_newer(record.started)
     ]
 
 
@@ -193,12 +165,12 @@ def is_progressing(
     """
     pods = pods_after_drain(reader, record, workload)
     unready = [pod for pod in pods if not pod.ready]
-    if not all(is_newer(pod, recently) for pod in unready):
+    if not all(pod.is_newer(recently) for pod in unready):
         return False
     if workload.finite:
         return not has_only_failed(reader, record, workload)
     drained = record.completed or record.started
-    working = {version_of(pod) for pod in pods if pod.ready and is_newer(pod, drained)} - {None}
+    working = {version_of(pod) for pod in pods if pod.ready and pod.is_newer(drained)} - {None}
     return bool(unready) and all(version_of(pod) in working for pod in unready)
 
 
@@ -208,7 +180,7 @@ def is_stuck(
     """Return whether the workload's moved Pods have been unready since ``since``, or cannot be created."""
     unready = [pod for pod in moved_pods(reader, record, workload) if not pod.ready]
     if unready:
-        return not any(is_newer(pod, since) for pod in unready)
+        return not any(pod.is_newer(since) for pod in unready)
     # A Pod that is only missing may have left the old node a moment ago.
     return bool(quote_cause(reader, workload, ()))
 
@@ -253,13 +225,3 @@ def _shortened(text: str) -> str:
         return text
     half = _MAX_QUOTE_LENGTH // 2
     return f"{text[:half]} ... {text[-half:]}"
-
-
-def changed_after(pod: Pod, time: datetime) -> bool:
-    """Return whether the Pod was created, or its Ready condition last changed, after ``time``."""
-    return is_newer(pod, time) or (isinstance(pod.ready_since, datetime) and pod.ready_since > time)
-
-
-def is_newer(pod: Pod, than: datetime) -> bool:
-    """Return whether the Pod was created at or after the given time."""
-    return isinstance(pod.created, datetime) and pod.created >= than

@@ -1,7 +1,7 @@
 """Decides whether a node revision is proven, which means that it has been seen to run workloads.
 
 A revision is a NodeClaim's image together with the hashes of its NodePool and its node class. It is proven
-when a Ready node of that revision has run a Ready workload Pod for the policy's ``canarySoak``. The proof is
+when a Ready node of that revision has run a healthy workload Pod for ``canarySoak``. The proof is
 read from the cluster each time, and is not stored. A Drifted node proves nothing, because it can differ from
 a new node in what no hash covers, such as its security groups, subnets or Kubernetes version.
 """
@@ -9,16 +9,19 @@ a new node in what no hash covers, such as its security groups, subnets or Kuber
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import ready_pods_to_move
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.health.soak import soak_end
+from hooks.rotation.health.verdict import judge
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Revision
+from hooks.rotation.model.verdicts import Verdict
 
 _NODES_TO_READ: Final = 4
 """How many of the oldest nodes, and how many of the newest, are read in search of a proof."""
@@ -47,7 +50,7 @@ def proven_at(
     *,
     first: str = "",
 ) -> datetime | None:
-    """Return when the revision was or will be proven, or None if none of its nodes runs a Ready workload Pod.
+    """Return when the revision was or will be proven, or None if none of its nodes has a healthy Pod.
 
     The NodeClaim named ``first`` is examined first. Name one whose Pods the sync has read already.
     """
@@ -60,8 +63,8 @@ def proven_at(
         node = reader.node(claim.node_name)
         pods = reader.pods_on(claim.node_name) if node is not None and node.ready else ()
         for pod in ready_pods_to_move(pods):
-            at = add_clamped(_running_since(pod, claim), soak)
-            earliest = min(at, earliest or at)
+            if (at := _soak_end_on(claim, judge(pod, now), soak)) < NEVER:
+                earliest = min(at, earliest or at)
         if earliest is not None and earliest <= now:
             break
     return earliest
@@ -78,8 +81,8 @@ def revision_of(reader: Reader, node: Node | None) -> Revision | None:
     return None if owner is None else owner.revision
 
 
-def _running_since(pod: Pod, claim: Claim) -> datetime:
+def _soak_end_on(claim: Claim, verdict: Verdict, soak: timedelta) -> datetime:
     # No single Pod of a CI or batch node may last as long as the soak, so the node's age counts for those.
-    if pod.runs_to_completion or not isinstance(pod.ready_since, datetime):
-        return claim.created
-    return pod.ready_since
+    if verdict.pod.runs_to_completion or not isinstance(verdict.pod.ready_since, datetime):
+        verdict = replace(verdict, since=claim.created)
+    return soak_end((verdict,), soak)

@@ -43,4 +43,9 @@ def has_same_version(pod: Pod, record: VerificationRecord) -> bool:
     if not record.versions or version_hash(pod) in record.versions.split(","):
         return True
     # The graceful drain moves a Pod with a restart, which changes the template but not the version.
-    return isinstance(pod.rollout_restart, datetime) and pod.rollout_restart >= record.started
+    return is_restarted_since(pod, record.started)
+
+
+def is_restarted_since(pod: Pod, time: datetime) -> bool:
+    """Return whether the Pod's template has the annotation of a restart at or after ``time``."""
+    return isinstance(pod.rollout_restart, datetime) and pod.rollout_restart >= time

@@ -1,9 +1,27 @@
-"""Defines what noderotation knows about a Node when it decides whether to close the Node to new Pods."""
+"""Defines why a Node is closed to new Pods, and what noderotation knows when it decides that."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
+from enum import StrEnum
+from typing import NamedTuple
+
+
+class Purpose(StrEnum):
+    """What a closed Node is closed for."""
+
+    JOBS = "jobs"
+    HALT = "halt"
+    MOVE = "move"
+
+
+class Closing(NamedTuple):
+    """Why a Node is closed."""
+
+    purpose: Purpose
+    claim: str = ""
+    """For a move, the name of its old NodeClaim."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,7 +32,5 @@ class ClosingCheck:
     """Why the Node must be open, as a clause that follows "because". Empty if the Node may be closed."""
     busy_since: datetime | None = None
     """When the oldest Pod that the rotation waits for started, or None if closing would achieve nothing."""
-    is_idle: bool = False
-    """Whether the Node is closed, and is known to run no Pod that the rotation waits for."""
     until: datetime | None = None
     """When to read the Node again. None leaves that to the cache."""

@@ -15,7 +15,7 @@ from typing import Any, Final, TypeAlias
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
-from hooks.rotation.model.moves import Return
+from hooks.rotation.model.moves import MoveState, Return
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import FailedRotations
@@ -191,6 +191,8 @@ class Decision:
     reports: tuple[LogLine, ...] = ()
     # The Events to emit after the writes have succeeded, most important first. No write waits for them.
     events: tuple[EmitEvent, ...] = ()
+    move: MoveState | None = None
+    """The record that the old NodeClaim has after the writes, if this step continues a move."""
     census: SkipCounts = ()
     examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
     """The results of the Node checks, by NodeClaim UID. The hook server caches them for a minute."""

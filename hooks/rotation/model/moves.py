@@ -8,9 +8,24 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
+from enum import IntEnum
 from typing import Final, NamedTuple
 
-from hooks.rotation.model.records import Workload
+from hooks.rotation.model.records import Revision, Workload
+from hooks.rotation.model.verdicts import Cause, Sign
+
+_MAX_FAILURES: Final = 3
+
+
+class Stake(IntEnum):
+    """What a workload loses if its new Pod fails."""
+
+    ONE_REPLICA = 0
+    ONE_RESTART = 1
+    """The graceful drain keeps the only Pod until the new one is Ready."""
+    OUTAGE = 2
+    NO_WAY_BACK = 3
+    """The failed Pod would stay where it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,12 +46,40 @@ class MovingWorkload:
     """The seconds that an evicted Pod has to stop. A StatefulSet creates its replacement only afterwards."""
     staying: tuple[str, ...] = ()
     """The names of the Pods that are left for a later round, or for Karpenter."""
+    stake: Stake = Stake.ONE_REPLICA
+    versions: tuple[str, ...] = ()
+    """The versions that were Ready when the move began. See :mod:`hooks.rotation.health.versions`."""
+    has_other_template: bool = False
+    """Whether a Pod of another template has appeared. Only the first can be the graceful drain's restart."""
+    was_unsteady: bool = False
+    """Whether a Pod had crashed or relapsed shortly before the move."""
+    is_slow_anywhere: bool = False
+    """Whether a Pod has been just as unready after a return, in this move or an earlier one."""
     since: datetime | None = None
     """When the current wait began, or None if the workload is done or its turn has not come."""
     awaits_replacement: bool = False
     """Whether that wait is for a replacement Pod. Otherwise it is for an eviction to be accepted."""
+    relapsed_at: datetime | None = None
+    """When a replacement Pod first relapsed, unless the Pods have soaked since."""
+    is_given_up: bool = False
+    """Whether a replacement Pod is late, and going back could not help. The move no longer awaits it."""
     failed_at: datetime | None = None
-    """When a replacement Pod was found to be late."""
+    """When a replacement Pod was found to be late. The remaining fields describe that failure."""
+    failed_after: int = 0
+    """The seconds for which the Pod had been awaited."""
+    sign: Sign | None = None
+    points_to: Cause = Cause.UNKNOWN
+    works_on_old_node: bool = False
+    """Whether a Pod that was sent back has become healthy."""
+
+
+@dataclass(frozen=True, slots=True)
+class FailedWorkload:
+    """What a return keeps of a :class:`MovingWorkload` as evidence."""
+
+    key: str
+    points_to: Cause = Cause.UNKNOWN
+    works_on_old_node: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,8 +91,10 @@ class MoveState:
     """The name of the successor's Node."""
     workloads: tuple[MovingWorkload, ...] = ()
     """The workloads, beginning with the one that loses the least if its Pod fails on the successor."""
-    scouts: bool = False
-    """Whether one Pod at a time is moved until one is Ready on the successor."""
+    tests_successor: bool = False
+    """Whether there is a reason to doubt the successor, so that only a scout that runs there counts."""
+    changes_revision: bool = False
+    """Whether the successor differs from the old node in its image, template or node class."""
     has_next_round: bool = False
     """Whether the successor has room for only a part of the Pods."""
     awaited: str = ""
@@ -57,15 +102,35 @@ class MoveState:
     closed: tuple[str, ...] = ()
     """The names of the Nodes that the move keeps closed to new Pods."""
     recovered: datetime | None = None
-    """When all Pods had first been replaced. ``canarySoak`` counts from then."""
+    """When all Pods had first been replaced. Only the Pods that existed then have to soak."""
+    stopped: datetime | None = None
+    """When the move stopped evicting Pods for good. It ends when each moved Pod is healthy or back."""
+    stop_reason: str = ""
     returned: datetime | None = None
     """When the move began to go back, because a replacement Pod was late."""
     has_faulty_successor: bool = False
-    """Whether the successor stays closed after the return, because its image or template may be bad."""
+    """Whether the successor stays closed after the return, because other Pods may fail there too."""
+    has_settled_pods: bool = False
+    """Whether moved Pods were healthy on the successor at the time of the return."""
     ended: str = ""
     """The reason for which the move has ended without a deletion, or empty."""
     cause: str = ""
-    """The sentences that explain ``returned`` or ``ended``."""
+    """The sentences that explain ``stopped``, ``returned`` or ``ended``."""
+
+    @property
+    def is_advancing(self) -> bool:
+        """Whether the move may still lead to the deletion of the old node."""
+        return self.stopped is None and self.returned is None and not self.ended
+
+    @property
+    def failures(self) -> tuple[FailedWorkload, ...]:
+        """What the failures of the first few workloads point to. Those with faults of their own come last."""
+        failed = [each for each in self.workloads if each.failed_at is not None]
+        failed.sort(key=lambda each: each.points_to is Cause.WORKLOAD)
+        found = (
+            FailedWorkload(each.key, each.points_to, each.works_on_old_node) for each in failed
+        )
+        return tuple(dict.fromkeys(found))[:_MAX_FAILURES]
 
     @property
     def total_pods(self) -> int:
@@ -94,6 +159,19 @@ class Return:
     """Whether the old node was Drifted."""
     faulty: str = ""
     """The name of the successor's Node, if it stays closed."""
+    settled_on: str = ""
+    """The name of the successor's Node, if it keeps ``do-not-disrupt`` for the Pods that work there."""
+    successor: str = ""
+    failures: tuple[FailedWorkload, ...] = ()
+    revision: Revision | None = None
+    """The successor's revision, if that differs from the old node's and no newer one has appeared."""
+    revision_gone: datetime | None = None
+    """Since when the NodePool has had no node of that revision, so that a repair could go unnoticed."""
+
+    @property
+    def kept_nodes(self) -> tuple[str, ...]:
+        """The names of the Nodes that keep ``do-not-disrupt``, so that consolidation moves no Pod again."""
+        return (self.node, self.settled_on) if self.settled_on else (self.node,)
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,8 +190,8 @@ class Returns:
         return [each for each in self.moves if each.claim == claim]
 
     def keeps(self, node: str, claim: str | None) -> bool:
-        """Return whether the Node keeps ``do-not-disrupt``, because a move of ``claim`` went back to it."""
-        return any(each.node == node and each.claim == claim for each in self.moves)
+        """Return whether the Node keeps ``do-not-disrupt``, because a move of ``claim`` went back."""
+        return any(node in each.kept_nodes and each.claim == claim for each in self.moves)
 
 
 NO_RETURNS: Final = Returns()

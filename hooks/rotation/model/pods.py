@@ -162,6 +162,10 @@ class Pod:
     """The reason and message that the kubelet gives for a container that is waiting, or empty."""
     idle_since: datetime | None = None
     """Since when a Pending Pod has run no container other than sidecars. None for any other Pod."""
+    running_since: datetime | None = None
+    """When the last of the Pod's running containers started, or None if none is running."""
+    probe_time: timedelta = timedelta(0)
+    """How long the Pod's probes allow its slowest container to start."""
     grace: timedelta = timedelta(0)
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None
@@ -193,14 +197,22 @@ class Pod:
         return self.phase == "Running" and not self.deleting and not self.unready
 
     @property
-    def has_start_error(self) -> bool:
-        """Whether a container waits because of an error, such as a failed pull or a crash."""
-        return self.problem.partition(":")[0] not in STARTING_REASONS
+    def has_status(self) -> bool:
+        """Whether the Pod's status says if the Pod works."""
+        if self.phase == "Running":
+            statuses = (status for kind, status, _ in self.conditions if kind == "Ready")
+            return next(statuses, None) in {"True", "False"}
+        return self.phase in {"Pending", "Succeeded", "Failed"}
 
     @property
-    def cannot_pull(self) -> bool:
-        """Whether a container waits because its image could not be pulled."""
-        return self.problem.startswith(("ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"))
+    def last_change(self) -> datetime | None:
+        """When the Pod was created or its ``Ready`` condition last changed, or None if that is unknown."""
+        times = (at for at in (self.created, self.ready_since) if isinstance(at, datetime))
+        return max(times, default=None)
+
+    def is_newer(self, than: datetime) -> bool:
+        """Return whether the Pod was created at or after the given time."""
+        return isinstance(self.created, datetime) and self.created >= than
 
     @property
     def runs_to_completion(self) -> bool:

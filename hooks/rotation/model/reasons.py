@@ -133,7 +133,7 @@ class Reason(StrEnum):
     REPEATED_RETURNS = Traits(
         "RepeatedReturns", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
         warns=True, intended=False, timed=True, harm=None, event=None,
-        meaning="two moves in a row went back, which ends the maintenance window", advice=_AFTER_RETURN,
+        meaning="moves went back for a cause that concerns all nodes", advice=_AFTER_RETURN,
     )
     NODE_POOL_NOT_READY = Traits(
         "NodePoolNotReady", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,

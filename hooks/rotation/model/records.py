@@ -91,6 +91,10 @@ class VerificationRecord:
     """The title of a workload whose Pod has failed on a canary's node for half of its time to recover."""
     versions: str = ""
     """The comma-separated versions of the moved workloads. See :mod:`hooks.rotation.health.versions`."""
+    unsteady: tuple[str, ...] = ()
+    """The titles of the workloads whose Pods had crashed or relapsed shortly before the rotation."""
+    slow_anywhere: tuple[str, ...] = ()
+    """The titles of the workloads that a NodePool's ``slow-anywhere`` annotation lists."""
     hosts: tuple[str, ...] = ()
     """The names of the new Nodes that have received the Pods. Only a :class:`Watch` stores them."""
 

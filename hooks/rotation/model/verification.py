@@ -28,6 +28,8 @@ class FinishedRotation:
     successor: str
     new: Revision | None
     drifted: bool
+    unsteady: tuple[str, ...]
+    slow_anywhere: tuple[str, ...]
 
     @classmethod
     def of(cls, record: VerificationRecord) -> Self:
@@ -43,6 +45,8 @@ class FinishedRotation:
             successor=record.successor,
             new=record.new,
             drifted=record.drifted,
+            unsteady=record.unsteady,
+            slow_anywhere=record.slow_anywhere,
         )
 
     def to_record(self) -> VerificationRecord:
@@ -58,6 +62,8 @@ class FinishedRotation:
             successor=self.successor,
             new=self.new,
             drifted=self.drifted,
+            unsteady=self.unsteady,
+            slow_anywhere=self.slow_anywhere,
         )
 
 

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple, TypeAlias
 
 from hooks import names
+from hooks.rotation.model.closing import Closing
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
@@ -115,12 +116,7 @@ class CloseNode:
 
     node: str
     now: datetime
-    protect: bool = True
-    """Whether the Node has ``do-not-disrupt``, so that Karpenter does not consolidate it with its Jobs."""
-    faulty: bool = False
-    """Whether the Node is closed because of a halt. It then gets no protection from Karpenter."""
-    move: str = ""
-    """The NodeClaim whose move closes the Node, or empty. Such a Node gets no protection either."""
+    why: Closing
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,6 +188,8 @@ class EvictPods:
     pods: tuple[PodToEvict, ...]
     count: int
     now: datetime
+    timeout: timedelta
+    """The policy's ``recoveryTimeout``, by which a Pod is judged again."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,64 +7,49 @@ which it would probably fail again are closed until the new Pod has been schedul
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.rotation.health.recovery import is_newer
-from hooks.rotation.model.durations import SECOND
-from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.durations import ALWAYS, SECOND
+from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.move.progress import Progress, seconds
+from hooks.rotation.model.verdicts import Sign, Verdict
+from hooks.rotation.move.lateness import pods_sent_back
+from hooks.rotation.move.progress import Progress
+from hooks.rotation.move.terms import seconds
 
 RETURN_TIME: Final = timedelta(minutes=5)
 """How long the Pods of a failed workload have to get back, apart from the time that they take to stop."""
 MAX_CLOSED_NODES: Final = 20
-_MAX_TIME_TO_STOP: Final = timedelta(minutes=10)
+_SIGNS_OF_NO_IMAGE: Final = frozenset({Sign.PULL_FAILED, Sign.MISSING_OBJECT})
 _SCHEDULER_DELAY: Final = timedelta(seconds=2)
 """How long the scheduler gets to see the changed Nodes. It also tells a failed Pod from its replacement."""
 
 
-def with_failures(
-    workloads: Sequence[Progress], patience: timedelta, now: datetime
-) -> list[Progress]:
-    """Return the workloads, with the time of the failure recorded for each one that has become late."""
-    return [_judged(each, now) if each.is_late(patience, now) else each for each in workloads]
-
-
-def _judged(late: Progress, now: datetime) -> Progress:
-    record = late.record
-    if record.failed_at is not None:
-        return late
-    if not late.has_all_replacements:
-        return replace(late, record=replace(record, failed_at=now.replace(microsecond=0)))
-    # A Pod that was not moved has failed, or a custom controller has scaled down. No return would help.
-    # The move continues once the lower number is stored.
-    smaller = record.workload._replace(ready=late.ready)
-    return replace(late, record=replace(record, workload=smaller))
-
-
-def failed_pods(workload: Progress) -> list[Pod]:
+def failed_pods(workload: Progress) -> list[Verdict]:
     """Return the failed workload's Pods that have a node, and that have not been sent back yet."""
     failed_at = workload.record.failed_at
     # If no Pod is missing, the old Pod still runs, and undoing the restart removes the new one.
     if failed_at is None or not workload.missing:
         return []
-    scheduled = (pod for pod in workload.failing if pod.node_name)
-    return [pod for pod in scheduled if not is_newer(pod, failed_at + SECOND)]
+    scheduled = (each for each in workload.returnable if each.pod.node_name)
+    return [each for each in scheduled if not each.pod.is_newer(failed_at + SECOND)]
+
+
+def _return_deadline(record: MovingWorkload) -> datetime:
+    return (record.failed_at or ALWAYS) + RETURN_TIME + min(seconds(record.grace), 2 * RETURN_TIME)
 
 
 def is_on_its_way_back(workload: Progress, now: datetime) -> bool:
     """Return whether a failed workload still lacks Pods that have been scheduled anew, and has time left."""
-    record = workload.record
-    if record.failed_at is None:
+    if now > _return_deadline(workload.record):
         return False
-    if now - record.failed_at > RETURN_TIME + min(seconds(record.grace), _MAX_TIME_TO_STOP):
-        return False
-    on_new_nodes = sum(bool(pod.node_name) for pod in workload.failing) - len(failed_pods(workload))
+    scheduled = sum(bool(each.pod.node_name) for each in workload.unhealthy)
+    on_new_nodes = scheduled - len(failed_pods(workload))
     on_old_node = sum(not pod.ready for pod in workload.on_old_node)
     return bool(failed_pods(workload)) or workload.missing > on_new_nodes + on_old_node
 
@@ -74,7 +59,7 @@ def pods_to_send_back(workload: Progress, now: datetime) -> list[Pod]:
     failed_at = workload.record.failed_at
     if failed_at is None or now - failed_at < _SCHEDULER_DELAY:
         return []
-    pods = failed_pods(workload) if is_on_its_way_back(workload, now) else []
+    pods = [each.pod for each in failed_pods(workload)] if is_on_its_way_back(workload, now) else []
     # A Pod serves between its crashes. The last such Pod of several stays until another one is back.
     serving = [pod for pod in pods if pod.ready]
     if serving and not workload.ready and workload.missing > 1:
@@ -82,7 +67,7 @@ def pods_to_send_back(workload: Progress, now: datetime) -> list[Pod]:
     return pods
 
 
-def nodes_to_close(
+def nodes_to_avoid(
     reader: Reader,
     move: MoveState,
     workloads: Sequence[Progress],
@@ -98,7 +83,7 @@ def nodes_to_close(
         return tuple(closed)
     # An evicted Pod no longer shows on which Node it has failed.
     closed += move.closed
-    hosts = (pod.node_name for each in returning for pod in failed_pods(each))
+    hosts = (verdict.pod.node_name for each in returning for verdict in failed_pods(each))
     closed += (name for name in hosts if _is_in_a_nodepool(reader, name))
     # Karpenter launches a later node for a Pod that has found no room. Closing it would cause the next one.
     failed_at = max(each.record.failed_at or now for each in returning)
@@ -108,7 +93,7 @@ def nodes_to_close(
     if old.drifted:
         # These nodes have the change that the old node lacks.
         closed += (claim.node_name for claim in newest_first if not claim.drifted)
-    if any(pod.cannot_pull for each in returning for pod in failed_pods(each)):
+    if any(v.sign in _SIGNS_OF_NO_IMAGE for each in returning for v in failed_pods(each)):
         # Only the old node is known to have the image.
         closed += (claim.node_name for claim in newest_first)
     others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]
@@ -127,16 +112,28 @@ def _is_in_a_nodepool(reader: Reader, name: str) -> bool:
     return node is not None and names.NODEPOOL_LABEL in node.labels
 
 
-def is_return_over(move: MoveState, workloads: Sequence[Progress], now: datetime) -> bool:
+def _may_fail_on_old_node(workload: Progress, safety: Safety, now: datetime) -> bool:
+    """Return whether a Pod that is back has yet to show if it works there, which decides the blame."""
+    record = workload.record
+    if record.works_on_old_node or not pods_sent_back(workload, safety, now):
+        return False
+    return now - _return_deadline(record) <= max(
+        seconds(record.failed_after), safety.recovery_timeout
+    )
+
+
+def is_return_over(
+    move: MoveState, workloads: Sequence[Progress], safety: Safety, now: datetime
+) -> bool:
     """Return whether each replacement Pod is Ready or has been sent back, as far as that is possible."""
     for each in workloads:
         if each.is_restarted and now - (move.returned or now) <= RETURN_TIME:
             return False
         # A slower workload may still be starting, and gets its whole time.
-        if each.record.failed_at is None and each.missing:
+        if each.record.failed_at is None and each.missing and not each.is_given_up:
             return False
-        if is_on_its_way_back(each, now):
+        if is_on_its_way_back(each, now) or _may_fail_on_old_node(each, safety, now):
             return False
     # The Deployment controller takes a moment to remove the Pod of a restart that has been undone.
-    is_occupied = any(pod.node_name == move.successor for e in workloads for pod in e.failing)
+    is_occupied = any(v.pod.node_name == move.successor for e in workloads for v in e.returnable)
     return not is_occupied or now - (move.returned or now) > RETURN_TIME

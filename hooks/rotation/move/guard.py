@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hooks import names
-from hooks.rotation.health.recovery import is_newer
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -17,7 +16,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EvictPods
 from hooks.rotation.move.movable import may_be_evicted
-from hooks.rotation.move.progress import is_working
+from hooks.rotation.move.terms import can_going_back_help, judge_replacement
 from hooks.rotation.state.workloads import workload_key
 
 
@@ -63,7 +62,12 @@ def may_evict(write: EvictPods, old_node: str, uid: str, pod: Pod) -> bool:
     if pod.uid != uid or not may_be_evicted(pod, write.now):
         return False
     if move.returned is None:
-        return pod.node_name == old_node
-    failed = {each.key for each in move.workloads if each.failed_at is not None}
-    is_replacement = workload_key(pod) in failed and is_newer(pod, move.started)
-    return is_replacement and not is_working(pod, move, write.now)
+        return move.is_advancing and pod.node_name == old_node
+    if not pod.is_newer(move.started):
+        return False
+    failed = (each for each in move.workloads if each.failed_at is not None)
+    for record in (each for each in failed if each.key == workload_key(pod)):
+        verdict = judge_replacement(pod, move, record, write.timeout, write.now)
+        if not verdict.is_healthy and can_going_back_help(verdict, record):
+            return True
+    return False

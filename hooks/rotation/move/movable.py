@@ -11,7 +11,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.health.controllers import workload_of
-from hooks.rotation.health.recovery import changed_after, is_stable
+from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refuses_eviction
 from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -47,15 +47,15 @@ def may_be_evicted(pod: Pod, now: datetime) -> bool:
 
 def movable_pods(pods: Iterable[Pod], now: datetime) -> list[Pod]:
     """Return the Pods whose replacements must become Ready, sorted by namespace and name."""
-    movable = (
-        pod for pod in pods if pod.ready and is_stable(pod, now) and may_be_evicted(pod, now)
-    )
+    movable = (pod for pod in pods if pod.ready and may_be_evicted(pod, now))
     return sorted(movable, key=lambda pod: pod.key)
 
 
 def hung_pods(pods: Iterable[Pod], patience: timedelta, now: datetime) -> list[Pod]:
-    """Return the Pods that have been unready for ``patience``, so that a replacement may do better."""
-    unready = (pod for pod in pods if not pod.ready and not changed_after(pod, now - patience))
+    """Return the Pods that are unready and have had their time, so that a replacement may do better."""
+    unready = (
+        pod for pod in pods if not pod.ready and judge(pod, now, Terms(patience)).deadline <= now
+    )
     return sorted((pod for pod in unready if may_be_evicted(pod, now)), key=lambda pod: pod.key)
 
 

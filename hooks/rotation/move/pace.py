@@ -1,7 +1,7 @@
 """Chooses the Pods that a move evicts next.
 
-A workload first loses one Pod. Once a replacement is Ready, a quarter of its Pods may be missing, as in a
-rolling update with default settings. While a move scouts, that one Pod is the only one of the whole node.
+The first Pod of a move is its scout, and goes alone. Then each workload loses one Pod. Once a replacement is
+healthy, a quarter of its Pods may be missing, as in a rolling update with default settings.
 """
 
 from __future__ import annotations
@@ -12,9 +12,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import NEVER
-from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.move.progress import Progress
 
@@ -33,27 +34,35 @@ class Turn:
 
 
 def has_scout_arrived(move: MoveState, workloads: Sequence[Progress]) -> bool:
-    """Return whether a moved Pod is Ready on the successor."""
-    return any(pod.node_name == move.successor for each in workloads for pod in each.working)
+    """Return whether a moved Pod is healthy on the successor."""
+    return any(v.pod.node_name == move.successor for each in workloads for v in each.healthy)
 
 
 def is_scouting(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether the move must still go one Pod at a time."""
-    return move.scouts and not has_scout_arrived(move, workloads)
+    if move.tests_successor:
+        return not has_scout_arrived(move, workloads)
+    # The scheduler often prefers another node, such as the successor of another lane.
+    return not any(each.healthy for each in workloads)
 
 
-def is_scout_starting(move: MoveState, workloads: Sequence[Progress]) -> bool:
-    """Return whether the move waits for its scout, and the scout has been scheduled on the successor."""
-    awaited = (pod for each in workloads if each.outstanding for pod in each.failing)
-    return is_scouting(move, workloads) and any(pod.node_name == move.successor for pod in awaited)
+def is_successor_in_doubt(move: MoveState, workloads: Sequence[Progress]) -> bool:
+    """Return whether no further Pod should get to the successor until an awaited one is healthy there."""
+    awaited = (verdict for each in workloads if each.outstanding for verdict in each.unhealthy)
+    there = [verdict for verdict in awaited if verdict.pod.node_name == move.successor]
+    if has_scout_arrived(move, workloads):
+        return any(each.is_failing and each.cause is not Cause.WORKLOAD for each in there)
+    return any(each.is_failing or move.tests_successor for each in there)
 
 
 def next_turns(
     move: MoveState, workloads: Sequence[Progress], patience: timedelta, now: datetime
 ) -> list[Turn]:
     """Return the workloads that may lose Pods now. ``patience`` is ``recoveryTimeout``."""
-    waiting = _without_early_critical_pods(workloads, patience, now)
-    if is_scouting(move, workloads):
+    if is_successor_in_doubt(move, workloads):
+        return []
+    waiting = _earliest_stage(move, workloads, patience, now)
+    if is_scouting(move, workloads) or any(_goes_alone(move, workloads, each) for each in waiting):
         return [] if any(each.outstanding for each in workloads) else _scouts(waiting, now)
     groups: dict[str, list[Progress]] = {each.record.key: [] for each in waiting}
     for each in workloads:
@@ -63,15 +72,26 @@ def next_turns(
     return [turn for turn in turns if turn.count > 0]
 
 
-def _without_early_critical_pods(
-    workloads: Sequence[Progress], patience: timedelta, now: datetime
+def _earliest_stage(
+    move: MoveState, workloads: Sequence[Progress], patience: timedelta, now: datetime
 ) -> list[Progress]:
-    """Return the workloads that have Pods to move. The cluster's critical add-ons wait for all others."""
+    """Return the workloads that have Pods to move, without those that must wait for others to finish."""
+    has_arrived = has_scout_arrived(move, workloads)
+
+    def stage(workload: Progress) -> tuple[bool, bool, bool]:
+        stake = workload.record.stake
+        is_critical = any(pod.critical for pod in workload.to_move)
+        return stake is Stake.NO_WAY_BACK, stake is Stake.OUTAGE and not has_arrived, is_critical
+
     unfinished = [each for each in workloads if not each.is_done]
-    ordinary = [each for each in unfinished if not any(pod.critical for pod in each.to_move)]
-    if any(not each.is_refused_for(patience, now) for each in ordinary):
-        unfinished = ordinary
-    return [each for each in unfinished if each.to_move]
+    stages = (stage(each) for each in unfinished if not each.is_refused_for(patience, now))
+    current = min(stages, default=(True, True, True))
+    return [each for each in unfinished if each.to_move and stage(each) <= current]
+
+
+def _goes_alone(move: MoveState, workloads: Sequence[Progress], workload: Progress) -> bool:
+    """Return whether the workload's eviction is an outage, and no Pod has shown that the successor works."""
+    return workload.record.stake >= Stake.OUTAGE and not has_scout_arrived(move, workloads)
 
 
 def _scouts(waiting: Sequence[Progress], now: datetime) -> list[Turn]:
@@ -85,7 +105,7 @@ def _scouts(waiting: Sequence[Progress], now: datetime) -> list[Turn]:
 
 def _spare_pods(members: Sequence[Progress]) -> int:
     allowed = 1
-    if any(each.working for each in members):
+    if any(each.healthy for each in members):
         allowed = _quarter_of(sum(each.target for each in members))
     return allowed - sum(each.outstanding for each in members)
 

@@ -8,13 +8,16 @@ from datetime import datetime, timedelta
 
 from hooks import names
 from hooks.rotation.health.controllers import read_workloads
-from hooks.rotation.health.recovery import startup_time
-from hooks.rotation.model.moves import MovingWorkload
-from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
+from hooks.rotation.health.verdict import is_unsteady, startup_time
+from hooks.rotation.health.versions import version_hash
+from hooks.rotation.model.durations import ZERO
+from hooks.rotation.model.moves import MovingWorkload, Stake
+from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
 from hooks.rotation.model.records import Workload
 from hooks.rotation.move.movable import movable_pods
-from hooks.rotation.move.progress import count_steady_pods, read_members
+from hooks.rotation.move.progress import is_counted, read_members
+from hooks.rotation.move.retries import slow_anywhere
 from hooks.rotation.state.workloads import workload_key
 
 
@@ -25,6 +28,7 @@ def plan_workloads(
     failed: Container[str],
     now: datetime,
     *,
+    changes_revision: bool = False,
     can_retry: bool = False,
 ) -> tuple[MovingWorkload, ...]:
     """Return a record for each workload of ``pods``, which are the Pods to move.
@@ -51,43 +55,92 @@ def plan_workloads(
         seen |= keys
         # A workload that has been deleted has no Pods.
         if own:
-            counted = workload._replace(ready=max(count_steady_pods(members, now), 1))
+            ready = sum(is_counted(each, pod.node_name, patience, now) for each in members.pods)
+            counted = workload._replace(ready=max(members.ready_elsewhere + ready, 1))
             neighbours = (each for each in members.pods if each.node_name == pod.node_name)
             staying = (
                 each.name for each in movable_pods(neighbours, now) if each.key not in moving
             )
-            record = _record_of(counted, own, patience, failed)
-            planned.append(replace(record, staying=tuple(staying)))
-    return tuple(sorted(planned, key=lambda each: _stakes(reader, each.workload)))
+            record = _record_of(reader, counted, own, patience, now)
+            limit = _limit(record, own, patience, failed, changes_revision=changes_revision)
+            versions = sorted({version_hash(each) for each in members.pods if each.ready})
+            planned.append(
+                replace(record, limit=limit, staying=tuple(staying), versions=tuple(versions))
+            )
+    return tuple(sorted(planned, key=_scout_order))
 
 
 def _record_of(
-    workload: Workload, pods: Sequence[Pod], patience: timedelta, failed: Container[str]
+    reader: Reader, workload: Workload, pods: Sequence[Pod], patience: timedelta, now: datetime
 ) -> MovingWorkload:
     key = workload_key(pods[0])
-    limit = max(patience, *(2 * startup_time(pod) for pod in pods))
-    # The earlier failure may only have been a slow start.
-    if key in failed:
-        limit *= 2
-    grace = max(pod.grace for pod in pods)
+    is_slow_anywhere = key in slow_anywhere(reader)
     return MovingWorkload(
         workload,
         key,
         pods=len(pods),
         left=len(pods),
-        limit=int(limit.total_seconds()),
-        grace=int(grace.total_seconds()),
+        limit=0,
+        grace=int(max(pod.grace for pod in pods).total_seconds()),
+        stake=Stake.NO_WAY_BACK if is_slow_anywhere else _stake_of(reader, workload, pods[0]),
+        was_unsteady=any(is_unsteady(pod, now, patience) for pod in pods),
+        is_slow_anywhere=is_slow_anywhere,
     )
 
 
-def _stakes(reader: Reader, workload: Workload) -> tuple[int, bool, int, str]:
-    """Return a sort key by which the workload comes first that loses the least if its new Pod fails."""
-    is_stateful = workload.kind != "Deployment"
+def _stake_of(reader: Reader, workload: Workload, pod: Pod) -> Stake:
     if workload.ready > 1:
-        rank = 0
-    elif is_stateful or workload.namespace in names.UNPROTECTED_NAMESPACES:
-        rank = 2
-    else:
-        # The graceful drain keeps the old Pod until the new one is Ready.
-        rank = 1 if reader.is_rolled(workload.namespace, workload.name) else 2
-    return rank, is_stateful, -workload.ready, workload.title
+        return Stake.ONE_REPLICA
+    may_be_rolled = (
+        workload.kind == "Deployment" and workload.namespace not in names.UNPROTECTED_NAMESPACES
+    )
+    if may_be_rolled and reader.is_rolled(workload.namespace, workload.name):
+        return Stake.ONE_RESTART
+    return Stake.OUTAGE if budget_against_a_return(reader, pod) is None else Stake.NO_WAY_BACK
+
+
+def budget_against_a_return(reader: Reader, pod: Pod) -> Budget | None:
+    """Return the PDB that lets the Ready Pod go, but would refuse to evict its unready replacement."""
+    for budget in budgets_of(reader, (pod,)):
+        # Kubernetes evicts an unready Pod only from a PDB that requires healthy Pods, and has them.
+        requires_none = budget.allowed > 0 and not budget.enough_healthy
+        if requires_none and not budget.always_evicts_unhealthy and pdb_selects_pod(budget, pod):
+            return budget
+    return None
+
+
+def _limit(
+    record: MovingWorkload,
+    pods: Sequence[Pod],
+    patience: timedelta,
+    failed: Container[str],
+    *,
+    changes_revision: bool,
+) -> int:
+    """Return the seconds that a replacement gets in any case, if it reports no error."""
+    took = max(startup_time(pod) or ZERO for pod in pods)
+    is_outage = record.stake >= Stake.OUTAGE
+    # One failed probe long ago looks like a slow start, and must not prolong an outage on a bad image.
+    if is_outage and changes_revision and took > 2 * patience:
+        took = ZERO
+    limit = max(patience, 2 * took)
+    # The earlier failure may only have been a slow start.
+    if record.key in failed and not is_outage:
+        limit *= 2
+    return int(limit.total_seconds())
+
+
+def _scout_order(record: MovingWorkload) -> tuple[bool, bool, int, int, bool, int, str]:
+    """Return a sort key by which the best scout comes first. It risks little, and shows much and soon."""
+    workload = record.workload
+    is_stateful = workload.kind != "Deployment"
+    is_outage = record.stake >= Stake.OUTAGE
+    return (
+        is_outage,
+        record.was_unsteady,
+        record.stake,
+        record.limit,
+        is_stateful,
+        -workload.ready,
+        workload.title,
+    )

@@ -1,4 +1,4 @@
-"""Reads how far each workload of a move has got, and decides whether a wait has lasted too long.
+"""Reads how far each workload of a move has got.
 
 The Pods are counted here, because neither an accepted eviction nor a controller's status proves that the
 previous replacement is Ready.
@@ -9,17 +9,22 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from hooks.rotation.health.controllers import belongs_to, read_health, read_pods
-from hooks.rotation.health.recovery import is_newer, is_restarting, is_stable
+from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
+from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.move.movable import movable_pods
-
-_MAX_SECONDS: Final = 366 * 24 * 3600
+from hooks.rotation.move.terms import (
+    can_going_back_help,
+    is_new_version,
+    judge_replacement,
+    with_restarted_version,
+)
 
 
 class Members(NamedTuple):
@@ -47,18 +52,42 @@ class Progress:
     on_old_node: Sequence[Pod]
     """All of the workload's Pods on the old node, including those that are not moved."""
     to_move: Sequence[Pod]
-    working: Sequence[Pod]
-    """The Pods that were created since the move began, and are Ready."""
-    failing: Sequence[Pod]
-    """The Pods that were created since the move began, and are not Ready or keep crashing."""
+    replacements: Sequence[Verdict]
+    """The verdicts on the Pods that were created since the move began, and are not on the old node."""
     is_restarted: bool
     """Whether the graceful drain is replacing a Pod on the old node with a rollout."""
+    is_given_up: bool = False
+    """Whether the stored record says so. The delete guard knows only the stored record."""
+
+    @property
+    def healthy(self) -> list[Verdict]:
+        """The replacements that are healthy."""
+        return [each for each in self.replacements if each.is_healthy]
+
+    @property
+    def unhealthy(self) -> list[Verdict]:
+        """The replacements that are starting or failing."""
+        return [each for each in self.replacements if not each.is_healthy]
+
+    @property
+    def returnable(self) -> list[Verdict]:
+        """The replacements that are not healthy, and may do better on the old node."""
+        return [each for each in self.unhealthy if can_going_back_help(each, self.record)]
+
+    @property
+    def soaking(self) -> list[Verdict]:
+        """The replacements whose relapse would say something about their node."""
+        if self.is_given_up or self.record.was_unsteady:
+            return []
+        return [each for each in self.replacements if not is_new_version(each.pod, self.record)]
 
     @property
     def outstanding(self) -> int:
         """The number of replacement Pods that the move is waiting for."""
+        if self.is_given_up:
+            return 0
         # During the rollout no Pod is missing, because the old Pod runs until the new one is available.
-        has_second_pod = self.is_restarted and bool(self.failing)
+        has_second_pod = self.is_restarted and bool(self.unhealthy)
         return max(self.missing, int(has_second_pod))
 
     @property
@@ -66,45 +95,11 @@ class Progress:
         """Whether all Pods have left the old node, and have been replaced."""
         return not self.to_move and not self.outstanding
 
-    def is_late(self, patience: timedelta, now: datetime) -> bool:
-        """Return whether a replacement Pod has had its time. ``patience`` is ``recoveryTimeout``."""
-        if self.record.since is None or not self.outstanding:
-            return False
-        # A workload that keeps getting new Ready Pods is not stuck, for example in its own rolling update.
-        successes = (p.ready_since for p in self.working if isinstance(p.ready_since, datetime))
-        waited = now - max((self.record.since, *successes))
-        limit = seconds(self.record.limit)
-        if waited > limit + seconds(self.record.grace):
-            return True
-        # A StatefulSet creates the new Pod only when the old one has stopped.
-        if self.record.workload.kind == "StatefulSet" and _has_had(
-            limit, self.failing, waited, now
-        ):
-            return True
-        # The time beyond `patience` is for Pods that start or stop slowly, not for Pods that report an error.
-        broken = [pod for pod in self.failing if pod.has_start_error or is_restarting(pod, now)]
-        return _has_had(patience, broken, waited, now)
-
-    @property
-    def has_all_replacements(self) -> bool:
-        """Whether a new Pod works for each Pod that has left, so that any shortage has another cause."""
-        return not self.failing and len(self.working) >= self.record.pods - self.record.left
-
     def is_refused_for(self, span: timedelta, now: datetime) -> bool:
         """Return whether the workload's evictions have had no effect for longer than ``span``."""
         if self.record.since is None or self.outstanding:
             return False
         return now - self.record.since > span
-
-
-def _has_had(span: timedelta, pods: Sequence[Pod], waited: timedelta, now: datetime) -> bool:
-    """Return whether both the wait and the life of one of the Pods have lasted longer than ``span``."""
-    return waited > span and any(not is_newer(pod, now - span) for pod in pods)
-
-
-def seconds(stored: int) -> timedelta:
-    """Return a stored number of seconds as a duration, even if a user has edited it to any size."""
-    return timedelta(seconds=min(max(stored, 0), _MAX_SECONDS))
 
 
 def read_members(reader: Reader, workload: Workload, nodes: Iterable[str]) -> Members:
@@ -118,21 +113,29 @@ def read_members(reader: Reader, workload: Workload, nodes: Iterable[str]) -> Me
         return Members(pods, health.wanted, max(health.ready - sum(p.ready for p in pods), 0))
 
 
-def count_steady_pods(members: Members, now: datetime) -> int:
-    """Return the number of Pods that are Ready, and that can be expected to stay Ready."""
-    return members.ready_elsewhere + sum(pod.ready and is_stable(pod, now) for pod in members.pods)
+def is_counted(pod: Pod, old_node: str, timeout: timedelta, now: datetime) -> bool:
+    """Return whether a Pod that is no replacement counts among its workload's Ready Pods."""
+    # Every Ready Pod of the old node is moved and awaited, even between two crashes.
+    return pod.ready and (
+        pod.node_name == old_node or not judge(pod, now, Terms(timeout)).sign.is_error
+    )
 
 
-def is_working(pod: Pod, move: MoveState, now: datetime) -> bool:
-    """Return whether the Pod is Ready, and not only between two crashes."""
-    # A database restarts its former primary once during a failover. One crash of a new Pod says more.
-    is_suspect = is_newer(pod, move.started) or pod.restarts > 1
-    return pod.ready and not (is_suspect and is_restarting(pod, now))
-
-
-def read_progress(reader: Reader, move: MoveState, old_node: str, now: datetime) -> list[Progress]:
+def read_progress(
+    reader: Reader, move: MoveState, old_node: str, timeout: timedelta, now: datetime
+) -> list[Progress]:
     """Return the state of each workload of the move. Raise ReadError if a workload cannot be read."""
-    workloads = [_read_workload(reader, move, each, old_node, now) for each in move.workloads]
+    workloads = [
+        _read_workload(reader, move, each, old_node, timeout, now) for each in move.workloads
+    ]
+    # Whether a Pod is healthy does not depend on its neighbours, but its time and its cause do.
+    working_nodes = {verdict.pod.node_name for each in workloads for verdict in each.healthy}
+    for index, each in enumerate(workloads):
+        pods = (verdict.pod for verdict in each.replacements)
+        verdicts = [
+            judge_replacement(p, move, each.record, timeout, now, working_nodes) for p in pods
+        ]
+        workloads[index] = replace(each, replacements=verdicts)
     if all(map(_is_same_wait, move.workloads, (each.record for each in workloads))):
         return workloads
     # Workloads can share a PodDisruptionBudget, so a refusal counts only while the whole move stands still.
@@ -150,19 +153,28 @@ def _with_refusal_from(now: datetime, progress: Progress) -> Progress:
 
 
 def _read_workload(
-    reader: Reader, move: MoveState, record: MovingWorkload, old_node: str, now: datetime
+    reader: Reader,
+    move: MoveState,
+    record: MovingWorkload,
+    old_node: str,
+    timeout: timedelta,
+    now: datetime,
 ) -> Progress:
     workload = record.workload
     members = read_members(reader, workload, (old_node, move.successor))
+    pods = sorted(members.pods, key=lambda pod: pod.key)
+    on_old_node = [pod for pod in pods if pod.node_name == old_node]
+    # A Pod that was created in the second in which the move began may already have been on the old node.
+    new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
+    others = (pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node)
+    record = with_restarted_version(record, new, move.started)
+    replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
+    ready = members.ready_elsewhere + sum(each.is_healthy for each in replacements)
+    ready += sum(is_counted(pod, old_node, timeout, now) for pod in others)
     target = workload.ready
     if members.wanted is not None:
         # An autoscaler may have added Pods, which must not make up for the evicted ones, or removed some.
-        target = min(max(target, count_steady_pods(members, now)), members.wanted)
-    pods = sorted(members.pods, key=lambda pod: pod.key)
-    ready = members.ready_elsewhere + sum(is_working(pod, move, now) for pod in pods)
-    on_old_node = [pod for pod in pods if pod.node_name == old_node]
-    # A Pod that was created in the second in which the move began may already have been on the old node.
-    new = [pod for pod in pods if is_newer(pod, move.started) and pod.node_name != old_node]
+        target = min(max(target, ready), members.wanted)
     progress = Progress(
         record=replace(record, workload=workload._replace(ready=max(target, workload.ready))),
         target=target,
@@ -171,8 +183,8 @@ def _read_workload(
         ready=ready,
         on_old_node=on_old_node,
         to_move=[pod for pod in movable_pods(on_old_node, now) if pod.name not in record.staying],
-        working=[pod for pod in new if is_working(pod, move, now)],
-        failing=[pod for pod in new if not is_working(pod, move, now)],
+        replacements=replacements,
+        is_given_up=record.is_given_up,
         is_restarted=_is_restarted(reader, workload, on_old_node),
     )
     return replace(progress, record=_with_timer(progress, now))

@@ -1,7 +1,7 @@
 """Decides when a node or a workload is tried again after a move has gone back.
 
-A return does not show whether the new node, the workload or something else is at fault. So nothing is
-halted. What has failed waits for the next window, and all other nodes are still rotated.
+What has failed waits for the next window. The other nodes wait only if :mod:`hooks.rotation.health.blame`
+finds that the returns concern the whole NodePool.
 """
 
 from __future__ import annotations
@@ -10,16 +10,18 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Final
 
-from hooks.rotation.model.durations import ALWAYS, NEVER
-from hooks.rotation.model.moves import Return
+from hooks.rotation.health.blame import Witness, against_the_revision, blame
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
+from hooks.rotation.model.moves import FailedWorkload, Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.policy.schedule import backoff
 from hooks.rotation.policy.timetable import Timetable, last_start
 
 MAX_ATTEMPTS: Final = 2
 """The number of returns after which a node or a workload waits for the node's last window."""
-MAX_RETURNS_IN_A_ROW: Final = 2
-"""The number of returns without a success in between that end a NodePool's window."""
 
 
 def returns_of_workloads(pools: Iterable[Pool], workloads: frozenset[str]) -> list[list[Return]]:
@@ -37,8 +39,7 @@ def next_attempt_at(timetable: Timetable, claim: Claim, returns: Sequence[Return
     """Return from when the node may be rotated, after ``returns`` of the node or of one of its workloads."""
     calendar = timetable.calendar
     failed_at = max(each.at for each in returns)
-    last = last_start(timetable.policy, claim)
-    last_window_opens = calendar.last_window(last)[0] if last < calendar.end else NEVER
+    last_window_opens = _last_window_opens(timetable, claim)
     if last_window_opens <= failed_at:
         return calendar.window_over(failed_at)
     if len(returns) >= MAX_ATTEMPTS:
@@ -47,13 +48,71 @@ def next_attempt_at(timetable: Timetable, claim: Claim, returns: Sequence[Return
     return min(calendar.window_over(failed_at), last_window_opens)
 
 
-def window_ended_until(timetable: Timetable, pool: Pool) -> datetime:
-    """Return the end of the window in which the NodePool has had too many returns in a row, or ALWAYS."""
-    latest = pool.returns_in_a_row[-MAX_RETURNS_IN_A_ROW:]
-    if len(latest) < MAX_RETURNS_IN_A_ROW:
-        return ALWAYS
-    # That window is over already if the first of these returns happened in an earlier one.
-    return timetable.calendar.window_over(latest[0].at)
+def _last_window_opens(timetable: Timetable, claim: Claim) -> datetime:
+    last = last_start(timetable.policy, claim)
+    return timetable.calendar.last_window(last)[0] if last < timetable.calendar.end else NEVER
+
+
+def slow_anywhere(reader: Reader) -> frozenset[str]:
+    """Return the keys of the workloads that a return has not helped, in any NodePool."""
+    return frozenset(key for pool in reader.pools() for key in pool.slow_anywhere)
+
+
+def witnesses_of(returns: Iterable[Return]) -> list[Witness]:
+    """Return the workloads that have failed in the returns."""
+    return [
+        Witness(
+            failure.key,
+            each.successor,
+            failure.points_to,
+            "" if each.revision is None else each.revision.image,
+            changes_revision=each.revision is not None,
+            works_on_old_node=failure.works_on_old_node,
+        )
+        for each in returns
+        # An older release has recorded no causes.
+        for failure in each.failures or (FailedWorkload(each.claim),)
+    ]
+
+
+def return_against_the_revision(pool: Pool) -> Return | None:
+    """Return the last of the returns that show that the NodePool's new revision is at fault, or None."""
+    returns = [each for each in pool.returns.moves if each.revision is not None]
+    witnesses = set(against_the_revision(witnesses_of(returns)))
+    return next(
+        (each for each in reversed(returns) if witnesses.intersection(witnesses_of((each,)))), None
+    )
+
+
+def nodepool_waits_until(timetable: Timetable, pool: Pool) -> tuple[datetime, Cause]:
+    """Return until when the returns of one window keep all nodes from being rotated, and what is to blame."""
+    window_over = timetable.calendar.window_over
+    wait = ALWAYS, Cause.WORKLOAD
+    if latest := return_against_the_revision(pool):
+        wait = window_over(latest.at), Cause.REVISION
+    # Without a changed revision, a success in between shows that the NodePool works.
+    in_a_row = pool.returns_in_a_row
+    returns = [each for each in in_a_row if in_a_row[-1].at <= window_over(each.at)]
+    cause = blame(witnesses_of(returns))
+    if cause is Cause.WORKLOAD:
+        return wait
+    until = window_over(returns[0].at)
+    if cause is Cause.SURROUNDINGS:
+        pause = backoff(timetable.policy, 1)
+        # Each attempt can take a workload down, so trouble that has outlasted a back-off ends the window.
+        earlier = (each for each in returns if returns[-1].at - each.at >= pause)
+        if blame(witnesses_of(earlier)) is Cause.WORKLOAD:
+            until = add_clamped(returns[-1].at, pause)
+    return wait if wait[0] >= until else (until, cause)
+
+
+def revision_blocks_until(timetable: Timetable, latest: Return, claim: Claim) -> datetime:
+    """Return until when the node waits for the repair of the revision that the return ``latest`` blames."""
+    # Without a node of that revision, only a new successor in the next window can show a repair.
+    gone = latest.revision_gone
+    until = NEVER if gone is None else timetable.calendar.window_over(gone)
+    # An expiry would take the Pods to the same revision, without a way back.
+    return min(until, _last_window_opens(timetable, claim))
 
 
 def is_in_last_window(timetable: Timetable, claim: Claim, at: datetime) -> bool:

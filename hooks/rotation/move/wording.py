@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
-from datetime import datetime, timedelta
 
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.verdicts import Sign
 from hooks.rotation.move.progress import Progress
+from hooks.rotation.move.terms import seconds
 
 
 def describe_wait(workloads: Sequence[Progress]) -> str:
@@ -20,41 +21,60 @@ def describe_wait(workloads: Sequence[Progress]) -> str:
     title = first.record.workload.title
     if not first.outstanding:
         return f"the eviction of Pod {first.to_move[0].key} of {title}"
-    if not first.failing:
+    if not first.unhealthy:
         return f"{title} to replace its Pod"
-    return f"Pod {first.failing[0].key} of {title} to become Ready"
+    verdict = min(first.unhealthy, key=lambda each: not each.is_failing)
+    return f"Pod {verdict.pod.key} of {title} to become Ready ({verdict.state}: {verdict.sign})"
 
 
-def describe_failure(reader: Reader, late: Sequence[Progress], now: datetime) -> str:
+def describe_failure(reader: Reader, late: Sequence[Progress]) -> str:
     """Return sentences that name the first of the late workloads, and that quote the cause."""
     first = late[0]
     workload = first.record.workload
-    waited = format_go_duration(timedelta(seconds=(now - (first.record.since or now)).seconds))
-    hosts = [pod.node_name for pod in first.failing if pod.node_name]
+    waited = format_go_duration(seconds(first.record.failed_after))
+    pods = [each.pod for each in first.returnable]
+    hosts = [pod.node_name for pod in pods if pod.node_name]
     where = f" on Node {hosts[0]}" if hosts else ""
     sentences = [f"The new Pod of {workload.title} was not Ready{where} after {waited}."]
-    if cause := quote_cause(reader, workload, first.failing):
+    if first.record.sign is Sign.RELAPSED:
+        sentences = [f"The new Pod of {workload.title} did not stay Ready{where}."]
+    # A command comes before the quote, because a long message is cut.
+    if command := describe_stranded_pod(reader, late):
+        sentences.append(command)
+    if cause := quote_cause(reader, workload, pods):
         sentences.append(f"{cause}.")
-    if advice := _advise(reader, first):
-        sentences.append(advice)
+    if not first.missing and first.record.sign in {
+        Sign.NOT_READY,
+        Sign.NOT_RUNNING,
+        Sign.UNSCHEDULED,
+    }:
+        sentences.append("If its Pods cannot overlap, give the Deployment the strategy Recreate.")
     if len(late) > 1:
         sentences.append(f"In all, {len(late)} workloads were late.")
     return " ".join(sentences)
 
 
-def _advise(reader: Reader, late: Progress) -> str:
-    """Return what the user must do if the workload's own settings are in the way, or ""."""
-    if not late.missing:
-        if any(pod.has_start_error or pod.restarts for pod in late.failing):
-            return ""
-        return "If its Pods cannot overlap, give the Deployment the strategy Recreate."
-    for pod in late.failing:
+def describe_stranded_pod(reader: Reader, late: Sequence[Progress]) -> str:
+    """Return sentences with the command for a failed Pod that its PDB keeps from going back, or ""."""
+    for pod in (verdict.pod for each in late if each.missing for verdict in each.returnable):
         if budgets := refusing_budgets(pod, budgets_of(reader, (pod,))):
             return (
                 f"PodDisruptionBudget {budgets[0].name} keeps Pod {pod.key} from going back. Delete the"
-                " Pod, and set unhealthyPodEvictionPolicy: AlwaysAllow."
+                f" Pod with `kubectl delete pod -n {pod.namespace} {pod.name}`, and set"
+                " unhealthyPodEvictionPolicy: AlwaysAllow."
             )
     return ""
+
+
+def describe_given_up(reader: Reader, workload: Progress) -> str:
+    """Return a clause about a workload whose new Pod would do no better on the old node."""
+    record = workload.record
+    pods = [each.pod for each in workload.unhealthy]
+    what = f"{record.workload.title} needs long to become Ready on any node"
+    if not record.is_slow_anywhere:
+        what = f"a new version of {record.workload.title} is not Ready"
+    cause = quote_cause(reader, record.workload, pods) or "Check the workload"
+    return f"{what}, and its other Pods must wait for that. {cause}"
 
 
 def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Container[str]) -> str:

@@ -2,27 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 
 from hooks import names
 from hooks.rotation.context import View
+from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, event_about, event_name
 from hooks.rotation.state.closed_nodes import closed_since
-from hooks.rotation.state.halt import faulty_nodes
 
 
-def closed_events(view: View, reopening: Container[str]) -> Iterator[EmitEvent]:
-    """Yield a NodeClosed Event for each recently closed Node that is not named in ``reopening``."""
-    for node in (node for node in view.obs.nodes if node.name not in reopening):
+def closed_events(view: View, closed: Mapping[str, Closing]) -> Iterator[EmitEvent]:
+    """Yield a NodeClosed Event for each recently closed Node that stays closed."""
+    for node in (node for node in view.obs.nodes if node.name in closed):
         # The Events of a move explain its taints.
         since = closed_since(node) if node.closed_for is None else None
         claim = view.claim_of(node) if since and view.now - since <= EVENT_REPEAT_PERIOD else None
         if claim is not None:
             purpose = "so that its Jobs can finish before its rotation"
-            if node.name in faulty_nodes(view.pool, view.governance.policy):
+            if closed[node.name].purpose is Purpose.HALT:
                 purpose = "because it appears to be faulty. The Node is reopened when the halt ends"
             note = (
                 f"Node {node.name} is closed to new Pods with the taint {names.CLOSED}:NoSchedule,"

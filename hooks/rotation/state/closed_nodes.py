@@ -1,8 +1,8 @@
 """Computes the changes that close a Node to new Pods, and the changes that reopen it.
 
 A closed Node has a NoSchedule taint, a label that puts the Node into Metacontroller's requests, and an
-annotation with the time of the closing. One patch sets all three, and one patch removes them. While the
-Node runs awaited Pods it also has ``do-not-disrupt``, because Karpenter consolidates a node that thins out.
+annotation with the time of the closing. One patch sets all three, and one patch removes them. A Node that
+is closed for Jobs also has ``do-not-disrupt``, because Karpenter consolidates a node that thins out.
 """
 
 from __future__ import annotations
@@ -10,32 +10,21 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks import names
+from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.state.node_marks import NodeChange, do_not_disrupt_change
 
 
-def close_change(node: Node, now: datetime, *, protect: bool = True) -> NodeChange | None:
-    """Return the changes that close the Node and set or lift its protection, or None if it needs none."""
-    protection = _protection(node, wanted=protect)
+def close_change(node: Node, now: datetime, why: Closing) -> NodeChange | None:
+    """Return the changes that close the Node, or None if it needs none."""
+    protection = _protection(node, wanted=True) if why.purpose is Purpose.JOBS else {}
     # A Node that has lost its label is missing from the sync requests, so nothing would ever reopen it.
-    if closed_since(node) is not None or not protect:
-        return NodeChange(protection) if protection else None
-    return _closing(now, protection)
-
-
-def close_faulty_change(node: Node, now: datetime, move: str = "") -> NodeChange | None:
-    """Return the changes that close the Node without protecting it, or None if it is closed already.
-
-    ``move`` names the NodeClaim whose move closes the Node, if a move does.
-    """
     if closed_since(node) is not None:
-        return None
-    return _closing(now, {names.CLOSED_FOR: move} if move else {})
-
-
-def _closing(now: datetime, others: dict[str, str | None]) -> NodeChange:
-    annotations = {names.CLOSED_AT: format_timestamp(now), **others}
+        return NodeChange(protection) if protection else None
+    annotations = {names.CLOSED_AT: format_timestamp(now), **protection}
+    if why.claim:
+        annotations[names.CLOSED_FOR] = why.claim
     return NodeChange(annotations, {names.CLOSED: names.TRUE}, closed=True)
 
 

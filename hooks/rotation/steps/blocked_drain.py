@@ -106,7 +106,8 @@ def _end_canary(rotation: Rotation, situation: Situation, record: VerificationRe
     reader = rotation.brief_reader
     now = rotation.now
     if any(
-        lags_during_drain(reader, situation.obs.claims, record, each) for each in record.workloads
+        lags_during_drain(reader, situation.obs, situation.policy.safety, record, each)
+        for each in record.workloads
     ):
         return Upkeep()
     soak = situation.policy.safety.canary_soak

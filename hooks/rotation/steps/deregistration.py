@@ -11,6 +11,7 @@ from hooks import names
 from hooks.rotation.checks.deregistration import (
     Deregistration,
     is_only_target_in_pool,
+    may_leave_at_once,
     plan_deregistration,
     why_node_is_needed,
 )
@@ -52,6 +53,20 @@ def _must_return(rotation: GovernedRotation) -> bool:
         return True
     has_successor = rotation.not_up_reason is None
     return not has_successor and is_only_target_in_pool(rotation.reader, rotation.claim)
+
+
+def deregister_during_move(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the write that takes the old Node out, unless it has been out before or a Service needs it.
+
+    After a move, Karpenter has next to nothing to drain, and so gives the load balancers only seconds.
+    """
+    claim = rotation.claim
+    node = rotation.view.node_named(claim.node_name)
+    if node is None or node.excluded or node.deregistered_at is not None:
+        return ()
+    if not may_leave_at_once(rotation.reader, claim, node, rotation.host):
+        return ()
+    return (DeregisterNode(node.name, claim.name, rotation.now),)
 
 
 def return_needed_node(rotation: GovernedRotation) -> tuple[Write, ...]:

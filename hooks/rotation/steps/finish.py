@@ -14,10 +14,9 @@ from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, LogLine, LogValue, Step
 from hooks.rotation.model.durations import ZERO, format_go_duration
 from hooks.rotation.model.lane import Lane, Mode
-from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import EmitEvent, ReopenNode, UndoRestarts, Write
+from hooks.rotation.model.writes import EmitEvent, UndoRestarts, Write
 from hooks.rotation.policy.governance import NOT_GOVERNED
 from hooks.rotation.reports import events
 from hooks.rotation.state.annotations import (
@@ -38,16 +37,14 @@ def stand_down(view: View) -> Decision:
 
 
 def _abandon_move(view: View) -> tuple[Write, ...]:
-    """Return the writes that undo a move's restarts and taints, because no later sync may come to do that."""
+    """Return the writes that undo a move's restarts, because no later sync may come to do that."""
     claim = view.claim
     if claim is None or not claim.has_begun_move or claim.deleting:
         return ()
     rotation = Rotation(view, claim)
-    closed = claim.move.closed if isinstance(claim.move, MoveState) else ()
     return (
         rotation.claim_precondition(),
         UndoRestarts(claim.node_name, view.now),
-        *(ReopenNode(node) for node in closed),
         rotation.patch(record_attempt_end(None, view.now)),
     )
 

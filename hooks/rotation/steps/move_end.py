@@ -18,7 +18,7 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import UndoRestarts, Write
-from hooks.rotation.move_context import Ending, MovingRotation
+from hooks.rotation.move_context import Ending, MovingRotation, stored_ending
 from hooks.rotation.state.annotations import (
     begin_verification,
     clear_delete_decision,
@@ -26,9 +26,9 @@ from hooks.rotation.state.annotations import (
     record_attempt_end,
 )
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.steps.move import reopen_old_node
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.rollback import fail_attempt, postpone_attempt
+from hooks.rotation.steps.way_back import uncordon_old_node
 
 _NOT_FAILURES: Final = frozenset(
     {
@@ -41,7 +41,6 @@ _NOT_FAILURES: Final = frozenset(
     }
 )
 """The reasons after which the node is tried again without a back-off."""
-_REASONS: Final = {reason.value: reason for reason in Reason}
 _MAX_QUOTE_LENGTH: Final = 64
 
 
@@ -107,7 +106,7 @@ def _leaves_pods_to_verify(move: MoveState | Malformed | None, reason: Reason) -
     # The next attempt follows as soon as the hold ends, and knows nothing of the Pods that have moved.
     if reason is Reason.ON_HOLD and move.moved_pods:
         return True
-    return any(each.awaits_replacement for each in move.workloads)
+    return any(each.awaits_replacement or each.is_given_up for each in move.workloads)
 
 
 def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decision:
@@ -124,14 +123,14 @@ def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decis
 
 def _undo(rotation: GovernedRotation) -> tuple[Write, ...]:
     restarts = UndoRestarts(rotation.claim.node_name, rotation.now)
-    return (rotation.claim_precondition(), *reopen_old_node(rotation), restarts)
+    return (rotation.claim_precondition(), *uncordon_old_node(rotation), restarts)
 
 
 def _ending_of(rotation: GovernedRotation) -> Ending:
     """Return the ending that the old NodeClaim records, or why its record cannot be used."""
     move = rotation.claim.move
-    if isinstance(move, MoveState) and move.ended in _REASONS:
-        return Ending(_REASONS[move.ended], move.cause)
+    if isinstance(move, MoveState) and move.ended:
+        return stored_ending(move.ended, move.cause)
     if isinstance(move, Malformed):
         value = repr(move.text[:_MAX_QUOTE_LENGTH])
         return Ending(

@@ -45,6 +45,7 @@ _ESSENTIAL_STEPS: Final = ADVANCING_STEPS | {Step.STEP_BACK}
 """The steps whose writes must succeed for a rotation to continue."""
 _CONSEQUENCES: Final[Mapping[type, str]] = {
     CloseNode: "The Node stays open to new Pods.",
+    DeregisterNode: "The Node stays in its load balancers until Karpenter drains it.",
     EvictPods: "The Pod stays on the node on which it has failed.",
     UndoRestarts: "The Deployment keeps a second Pod, which may be unable to start.",
     ReopenNode: f"The Node may keep the taint {names.CLOSED}, which keeps new Pods away.",
@@ -64,8 +65,11 @@ def is_essential(decision: Decision, write: Write) -> bool:
     if decision.step is Step.AWAIT_SUCCESSOR and decision.placeholder is None:
         # No placeholder Pod is created while any write is outstanding, even one for an earlier rotation.
         return True
-    if decision.step is Step.GO_BACK:
-        # A return does as much as it is allowed to. Only without its record can it do nothing.
+    if decision.step is Step.MOVE_PODS and isinstance(write, DeregisterNode) and write.at:
+        # No setting asks for this notice to the load balancers, so the move continues without it.
+        return False
+    if decision.move is not None and not decision.move.is_advancing:
+        # A stop or a return does as much as it is allowed to. Only without its record can it do nothing.
         return isinstance(write, PatchClaim) and write.claim == decision.claim
     return (
         decision.step in _ESSENTIAL_STEPS

@@ -60,6 +60,13 @@ _CANCELLATIONS: Final = {
         "The rotation was rolled back, because noderotation may not move the Pods. See the NodePool's"
         " MoveNotPermitted Event"
     ),
+    Reason.REPEATED_RETURNS: (
+        "The rotation was rolled back, because other moves went back. See their MoveReturned Events"
+    ),
+    Reason.WAITING_AFTER_RETURN: (
+        "The rotation was rolled back, because the new node still has the image and template on which"
+        " earlier moves have failed. Pin the last good image"
+    ),
     Reason.NO_LONGER_DUE: (
         "The rotation was rolled back, because the node no longer needs to be rotated for drift."
         " No action is needed"

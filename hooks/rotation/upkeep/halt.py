@@ -17,14 +17,14 @@ from hooks.rotation.checks.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
-from hooks.rotation.health.moved_pods import is_failing
 from hooks.rotation.health.recovery import (
-    changed_after,
-    may_be_crash_looping,
+    judge_moved_pods,
     missing_pods,
     moved_pods,
 )
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.soak import soak_end
+from hooks.rotation.health.verdict import RECENT
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
@@ -34,12 +34,11 @@ from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted
-from hooks.rotation.upkeep.faulty_nodes import nodes_to_close
+from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
-_MAX_SECONDS_TO_OUTLAST: Final = 2 * 3600
 
 
 class Evidence(StrEnum):
@@ -56,12 +55,12 @@ def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep
         evidence = _evidence_of_recovery(view, policy, failures)
         if evidence is not None:
             return _resume(view, failures, evidence)
-        trial = _choose_trial(view, failures)
+        trial = _choose_trial(view, policy, failures)
         current = replace(
             failures,
             trial=trial,
             trial_is_harmless=runs_no_ready_workload(view, view.claim_named(trial)),
-            faulty=nodes_to_close(view, policy, failures),
+            faulty=find_faulty_nodes(view, policy, failures),
         )
     except ReadError:
         # If the health cannot be read, the NodePool stays halted and keeps its trial.
@@ -97,13 +96,13 @@ def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool
 # --- The trial. ---
 
 
-def _choose_trial(view: View, failures: FailedRotations) -> str:
+def _choose_trial(view: View, policy: Policy, failures: FailedRotations) -> str:
     """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
     # The trial's own drain removes the broken Pod, which must not take the trial away again.
     for lane in view.pool.active_lanes:
         if lane.anchor == failures.trial and lane.delete_decided:
             return failures.trial
-    hosts = _drifted_hosts_of_broken_pods(view, failures.move)
+    hosts = _drifted_hosts_of_broken_pods(view, policy, failures.move)
     # The current trial comes first, so that a rotation in progress is not given up for another one.
     hosts.sort(key=lambda claim: claim.name != failures.trial)
     for claim in hosts:
@@ -119,7 +118,9 @@ def runs_no_ready_workload(view: View, claim: Claim | None) -> bool:
     return not any(pod.ready and is_disrupted(pod) for pod in view.reader.pods_on(claim.node_name))
 
 
-def _drifted_hosts_of_broken_pods(view: View, record: VerificationRecord) -> list[Claim]:
+def _drifted_hosts_of_broken_pods(
+    view: View, policy: Policy, record: VerificationRecord
+) -> list[Claim]:
     """Return the new NodeClaims that are Drifted, once for each moved Pod that fails there."""
     drifted = {c.node_name: c for c in new_claims(view.obs.claims, record) if c.drifted}
     # Until the user changes the image or the template, no Pod needs to be read.
@@ -127,7 +128,8 @@ def _drifted_hosts_of_broken_pods(view: View, record: VerificationRecord) -> lis
         return []
     hosts = []
     for workload in record.workloads:
-        failing = [p for p in moved_pods(view.reader, record, workload) if is_failing(p, view.now)]
+        verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
+        failing = [each.pod for each in verdicts if not each.is_healthy]
         hosts += [drifted[pod.node_name] for pod in failing if pod.node_name in drifted]
     return hosts
 
@@ -152,14 +154,10 @@ def _is_outdated(view: View, record: VerificationRecord, claim: Claim) -> bool:
 def _evidence_of_recovery(view: View, policy: Policy, failures: FailedRotations) -> Evidence | None:
     """Return why the halt may end, or None if it must continue."""
     record = failures.move
-    soak = policy.safety.canary_soak
     for workload in record.workloads:
         if is_still_broken(view.reader, workload, record.started):
             return None
-        # A crash-looping Pod is Ready between two crashes.
-        if may_be_crash_looping(
-            view.reader, record, workload, soak, view.now
-        ) or _may_not_have_failed_yet(view, failures, workload):
+        if _may_fail_again(view, policy, failures, workload):
             return None
     # What has failed must be seen to work: a node if a node failed, and otherwise the workloads.
     if failures.node_failed and _new_nodes_stay_ready(view, policy, failures):
@@ -173,14 +171,18 @@ def _evidence_of_recovery(view: View, policy: Policy, failures: FailedRotations)
     return None
 
 
-def _may_not_have_failed_yet(view: View, failures: FailedRotations, workload: Workload) -> bool:
-    """Return whether a moved Pod has been Ready for less than twice the time that the fault took to show."""
+def _may_fail_again(
+    view: View, policy: Policy, failures: FailedRotations, workload: Workload
+) -> bool:
+    """Return whether a moved Pod is Ready, but has not soaked for long enough to show a repair."""
+    record = failures.move
+    verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
+    ready = [each for each in verdicts if each.pod.ready and not workload.finite]
     # A Pod that a user has deleted is replaced by one that has never crashed.
-    seconds = min(2 * failures.time_to_fail, _MAX_SECONDS_TO_OUTLAST)
-    if seconds <= 0:
-        return False
-    since = view.now - timedelta(seconds=seconds)
-    return any(changed_after(p, since) for p in moved_pods(view.reader, failures.move, workload))
+    soak = 2 * timedelta(seconds=min(max(failures.time_to_fail, 0), RECENT.total_seconds()))
+    if record.relapsed or any(each.pod.restarts for each in ready):
+        soak = max(soak, policy.safety.canary_soak)
+    return view.now < soak_end(ready, soak)
 
 
 def _changed_revision_is_proven(view: View, policy: Policy, record: VerificationRecord) -> bool:

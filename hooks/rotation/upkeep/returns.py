@@ -1,24 +1,28 @@
-"""Keeps the NodePool's record of the moves that went back, and the Nodes that depend on moves.
+"""Keeps the NodePool's record of the moves that went back, and of the workloads that a return has not helped.
 
 The record outlasts the attempts. It delays the retries, raises the alert, and keeps ``do-not-disrupt`` on the
-old Nodes, because consolidation would otherwise move the failed Pods again.
+Nodes, because consolidation would otherwise move the Pods again.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.moves import MoveState, Return, Returns
-from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.writes import ProtectNode, ReopenNode, Write
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.model.writes import ProtectNode, Write
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
+from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
@@ -26,20 +30,30 @@ _MAX_WORKLOADS: Final = 50
 
 
 def review_returns(view: View) -> Upkeep:
-    """Return the changes that record new returns, forget obsolete ones, and protect their old Nodes."""
+    """Return the changes that record new returns, forget obsolete ones, and protect their Nodes."""
     policy = view.governance.policy
     stored = view.pool.returns
     # A typing error during the repair must neither end the alert nor expose the old node to consolidation.
     is_faulty = view.governance.kind in {GovernanceKind.INVALID, GovernanceKind.CONFLICT}
-    if not is_faulty and (policy is None or not policy.move_first):
-        return Upkeep({names.RETURNS: None} if stored.moves else {})
-    returns = {(each.claim, each.at): each for each in stored.moves if _is_current(view, each)}
-    returns |= {(each.claim, each.at): each for each in _returns_in_progress(view)}
+    returns = {}
+    slow: tuple[str, ...] = ()
+    if is_faulty or (policy is not None and policy.move_first):
+        returns = {(each.claim, each.at): each for each in stored.moves if _is_current(view, each)}
+        slow = _slow_anywhere(view)
+    # A return finishes even without its policy.
+    for each in _returns_in_progress(view):
+        earlier = returns.get((each.claim, each.at), each)
+        returns[each.claim, each.at] = replace(
+            each, revision=earlier.revision, revision_gone=earlier.revision_gone
+        )
     in_order = sorted(returns.values(), key=lambda each: (each.at, each.claim))
-    current = Returns(tuple(in_order[-_MAX_RETURNS:]))
+    current = Returns(tuple(_updated(view, each) for each in in_order[-_MAX_RETURNS:]))
+    changes = (
+        {} if slow == view.pool.slow_anywhere else {names.SLOW_ANYWHERE: ",".join(slow) or None}
+    )
     if current == stored:
-        return Upkeep(writes=_protect_old_nodes(view))
-    return Upkeep({names.RETURNS: to_annotation(current) if current.moves else None})
+        return Upkeep(changes, writes=_protect_kept_nodes(view))
+    return Upkeep(changes | {names.RETURNS: to_annotation(current) if current.moves else None})
 
 
 def _is_current(view: View, entry: Return) -> bool:
@@ -51,28 +65,86 @@ def _is_current(view: View, entry: Return) -> bool:
     return not is_repaired or claim.move is not None
 
 
-def _returns_in_progress(view: View) -> Iterator[Return]:
+def _moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
     for lane in view.pool.active_lanes:
         claim = view.claim_named(lane.anchor)
-        move = None if claim is None or claim.deleting else claim.move
-        if claim is not None and isinstance(move, MoveState) and move.returned is not None:
-            failed = (each.key for each in move.workloads if each.failed_at is not None)
-            yield Return(
-                claim=claim.name,
-                node=claim.node_name,
-                at=move.returned,
-                workloads=tuple(dict.fromkeys(failed))[:_MAX_WORKLOADS],
-                cause=move.cause,
-                expires=storable_deadline(claim, view.now),
-                drifted=claim.drifted,
-                faulty=move.successor if move.has_faulty_successor else "",
-            )
+        if claim is not None and not claim.deleting and isinstance(claim.move, MoveState):
+            yield claim, claim.move
 
 
-def _protect_old_nodes(view: View) -> tuple[Write, ...]:
-    """Return the writes that put ``do-not-disrupt`` back on old Nodes that have lost it."""
+def _slow_anywhere(view: View) -> tuple[str, ...]:
+    """Return the keys for the ``slow-anywhere`` annotation, with what the moves in progress have shown."""
+    keys = dict.fromkeys(view.pool.slow_anywhere)
+    for _, move in _moves_in_progress(view):
+        for each in (each for each in move.workloads if each.is_slow_anywhere):
+            if each.failed_at is not None:
+                keys[each.key] = None
+            elif not each.left and not each.awaits_replacement and not each.is_given_up:
+                # The Pods have started in time, so the workload gets its way back again.
+                keys.pop(each.key, None)
+    return tuple(keys)[-_MAX_WORKLOADS:]
+
+
+def _returns_in_progress(view: View) -> Iterator[Return]:
+    for claim, move in _moves_in_progress(view):
+        if move.returned is None:
+            continue
+        failed = (each.key for each in move.workloads if each.failed_at is not None)
+        record = view.pool.lane_of(claim.name).to_verify
+        # The Pods that have gone back may have shown since that the successor was not at fault.
+        is_cleared = all(each.points_to is Cause.WORKLOAD for each in move.failures)
+        is_faulty = move.has_faulty_successor and not is_cleared
+        yield Return(
+            claim=claim.name,
+            node=claim.node_name,
+            at=move.returned,
+            workloads=tuple(dict.fromkeys(failed))[:_MAX_WORKLOADS],
+            cause=move.cause,
+            expires=storable_deadline(claim, view.now),
+            drifted=claim.drifted,
+            faulty=move.successor if is_faulty else "",
+            settled_on=move.successor if move.has_settled_pods and not is_faulty else "",
+            successor=move.successor,
+            failures=move.failures,
+            revision=None if record is None or record.new == record.old else record.new,
+        )
+
+
+def _updated(view: View, entry: Return) -> Return:
+    """Return the entry without what no longer applies to its successor and to that node's revision."""
+    claims = [claim for claim in view.obs.claims if not claim.deleting]
+    if not any(claim.node_name == entry.settled_on for claim in claims):
+        entry = replace(entry, settled_on="")
+    # By the next night, a registry is usually back. Until then, consolidation must not fill the node.
+    causes = {each.points_to for each in entry.failures}
+    if causes == {Cause.SURROUNDINGS} and view.now - entry.at > DAY / 2:
+        entry = replace(entry, faulty="")
+    if entry.revision is None:
+        return entry
+    if any(claim.revision == entry.revision and not claim.drifted for claim in claims):
+        return replace(entry, revision_gone=None)
+    if _is_superseded(view, entry, entry.revision):
+        return replace(entry, revision=None, revision_gone=None)
+    return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
+
+
+def _is_superseded(view: View, entry: Return, revision: Revision) -> bool:
+    """Return whether the NodePool's next node will differ from the one on which the Pods have failed."""
+    if view.pool.template_hash not in {"", revision.nodepool_hash}:
+        return True
+    for claim in view.obs.claims:
+        if claim.revision == revision and claim.drifted:
+            return True
+        if claim.revision != revision and claim.registered and claim.created > entry.at:
+            return True
+    return False
+
+
+def _protect_kept_nodes(view: View) -> tuple[Write, ...]:
+    """Return the writes that put ``do-not-disrupt`` back on the Nodes of returns that have lost it."""
     protected = {node.name for node in view.obs.nodes if node.marked and node.do_not_disrupt}
-    lost = {e.node: e.claim for e in view.pool.returns.moves if e.node not in protected}
+    returns = view.pool.returns.moves
+    lost = {node: e.claim for e in returns for node in e.kept_nodes if node not in protected}
     writes: tuple[Write, ...] = ()
     if lost:
         with suppress(ReadError):
@@ -81,24 +153,3 @@ def _protect_old_nodes(view: View) -> tuple[Write, ...]:
             kept = (each for each in lost.items() if pool and pool.returns.keeps(*each))
             writes = tuple(ProtectNode(node, claim, cordon=False) for node, claim in kept)
     return writes
-
-
-def reopen_after_moves(view: View) -> Upkeep:
-    """Return the writes that reopen the Nodes that a move has closed, and no longer needs to keep closed.
-
-    The move may belong to another NodePool, or may have ended in any way.
-    """
-    writes = []
-    faulty = () if view.pool.deleting else {each.faulty for each in view.pool.returns.moves}
-    for node in view.obs.nodes:
-        if node.closed_for is not None and node.name not in faulty:
-            with suppress(ReadError):
-                if not _keeps_closed(view.reader.claim(node.closed_for), node):
-                    writes.append(ReopenNode(node.name))
-    return Upkeep(writes=tuple(writes))
-
-
-def _keeps_closed(claim: Claim | None, node: Node) -> bool:
-    if claim is None or claim.deleting or not claim.is_moving:
-        return False
-    return isinstance(claim.move, MoveState) and node.name in claim.move.closed

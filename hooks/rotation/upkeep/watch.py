@@ -19,10 +19,11 @@ from hooks.rotation.checks.failing_pods import (
     failures_under,
 )
 from hooks.rotation.context import View
-from hooks.rotation.health.controllers import read_health, workload_of
+from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
 from hooks.rotation.health.moved_pods import FailingPod, first_and_last, steady_pods
-from hooks.rotation.health.recovery import is_newer, quote_pod
+from hooks.rotation.health.recovery import quote_pod
+from hooks.rotation.health.verdict import time_to_fail
 from hooks.rotation.health.versions import joined_versions, version_hashes
 from hooks.rotation.model.decision import POLL_DELAY, Decision, Step, Upkeep
 from hooks.rotation.model.pods import Pod
@@ -146,7 +147,7 @@ def _to_watch(
         counts = Counter(pod.node_name for pod in moved)
         unready = {pod.node_name for pod in moved if not pod.ready}
         hosts = sorted(counts, key=lambda node: (node not in unready, -counts[node], node))
-        versions = version_hashes(_first_of_each_workload(steady_pods(record, moved)))
+        versions = version_hashes(steady_pods(record, moved))
     if earlier is not None:
         hosts = list(dict.fromkeys((*earlier.hosts, *hosts)))
         versions = joined_versions((*earlier.versions.split(","), *versions.split(",")))
@@ -168,16 +169,7 @@ def _moved_to_new_nodes(view: View, record: VerificationRecord) -> list[Pod]:
         is_large = health.size > 0 and not health.pods and record.successor
         for pod in view.reader.pods_on(record.successor) if is_large else health.pods:
             pods[pod.key] = pod
-    return [p for p in pods.values() if p.node_name in new_nodes and is_newer(p, record.started)]
-
-
-def _first_of_each_workload(pods: Sequence[Pod]) -> list[Pod]:
-    # A release that follows the graceful drain's restart inherits the restart's annotation, but its Pods
-    # are created later.
-    first: dict[Workload | None, Pod] = {}
-    for pod in sorted(pods, key=lambda pod: (pod.created, pod.key)):
-        first.setdefault(workload_of(pod), pod)
-    return list(first.values())
+    return [p for p in pods.values() if p.node_name in new_nodes and p.is_newer(record.started)]
 
 
 def _is_worth_watching(view: View, rotation: VerificationRecord, suspects: Container[str]) -> bool:
@@ -220,7 +212,7 @@ def _failures_of(view: View, evidence: Sequence[FailingPod]) -> FailedRotations:
         instance_type="" if claim is None else claim.instance_type,
         deadline=first_deadline(view),
         cause=quote_pod(last.pod),
-        time_to_fail=int(max(each.time_to_fail for each in evidence).total_seconds()),
+        time_to_fail=int(max(time_to_fail(each.pod) for each in evidence).total_seconds()),
     )
 
 
@@ -228,14 +220,14 @@ def _with_ready_target(view: View, workload: Workload, started: datetime) -> Wor
     """Return the workload with the number of Ready Pods at which it has recovered."""
     # The watch stores no counts. An unready Pod that no watched rotation has moved must not prolong the halt.
     health = read_health(view.reader, workload)
-    hung = sum(not pod.ready and not is_newer(pod, started) for pod in health.pods)
+    hung = sum(not pod.ready and not pod.is_newer(started) for pod in health.pods)
     return workload._replace(ready=max(health.size - hung, 1))
 
 
 def _failure_event(view: View, failure: FailingPod) -> EmitEvent:
     reason = Reason.MOVED_PODS_FAILING
     # A later report of the same Pod can quote more, such as the second crash.
-    is_lasting = str(failure.lasting_from <= view.now)
+    is_lasting = str(failure.verdict.deadline <= view.now)
     name = event_name(
         view.pool.uid, reason, failure.rotation.claim, failure.workload.title, is_lasting
     )

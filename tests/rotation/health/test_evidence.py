@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from hooks.rotation.health.evidence import fails_on_new_node, got_no_node
+from hooks.rotation.health.evidence import got_no_node, witness_of
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
+from tests.rotation.upkeep.views import view_of
 
 GOOD, NEW = Revision("ami-good"), Revision("ami-new")
 DB = Workload("shop", "StatefulSet", "db", 3)
@@ -24,8 +28,9 @@ def member(number: int, node: str, version: str = "1", **changes: Any) -> Pod:
     return pod(f"db-{number}", node, **defaults | changes)
 
 
-def is_evidence(*pods: Pod, workload: Workload = DB) -> bool:
-    return fails_on_new_node(reader_of(*pods, wanted={"db": 3}), CLAIMS, MOVE, workload)
+def is_evidence(*pods: Pod, workload: Workload = DB, claims: Sequence[Claim] = CLAIMS) -> bool:
+    view = view_of(reader_of(*pods, wanted={"db": 3}), *claims)
+    return witness_of(view.reader, view.obs, Safety(), MOVE, workload) is not None
 
 
 @pytest.mark.parametrize(
@@ -85,7 +90,7 @@ def test_a_failure_on_a_node_of_a_third_revision_clears_the_successor_only_if_th
 ) -> None:
     claims = (*CLAIMS, claim("between", revision=Revision("ami-new", "earlier-template")))
     pods = member(0, "between"), member(1, "new"), pod("web-0", "between", ready=others_run)
-    assert fails_on_new_node(reader_of(*pods, wanted={"db": 3}), claims, MOVE, DB) is not others_run
+    assert is_evidence(*pods, claims=claims) is not others_run
 
 
 @pytest.mark.parametrize(("node", "expected"), [("old", False), ("new", True)])

@@ -50,7 +50,7 @@ def verdict(*pods: Pod, pool: Pool | None = None) -> str:
     if not failures:
         return "healthy"
     (failure,) = failures
-    if failure.lasting_from > NOW:
+    if failure.verdict.deadline > NOW:
         return "too early"
     return "counts" if failure.counts_at(NOW) else "unexplained"
 

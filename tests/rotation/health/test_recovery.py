@@ -10,16 +10,13 @@ import pytest
 from hooks.cluster.errors import OutOfTime, Refused
 from hooks.rotation.health.recovery import (
     count_before_drain,
-    has_relapsed,
     is_progressing,
-    may_be_crash_looping,
     missing_pods,
     quote_cause,
     slow_startups,
 )
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
-from tests.rotation.health.moved import crashed
 from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
 STARTED = NOW - 20 * MINUTE
@@ -184,42 +181,3 @@ def test_the_cause_is_quoted_and_never_guessed(
     failing = pod("db-0", phase="Pending", problem=of_container, conditions=conditions)
     reader = reader_of(wanted={"db": Controller(app("db"), 1, problem=of_controller)})
     assert quote_cause(reader, DB, [failing, pod("db-1")]) == quote
-
-
-@pytest.mark.parametrize(("age", "relapsed"), [(60, False), (15, True), (1, False)])
-def test_only_a_pod_that_the_move_created_can_relapse(age: int, relapsed: bool) -> None:
-    reader = reader_of(replace(down("db-0", "new"), created=NOW - age * MINUTE), wanted={"db": 1})
-    assert has_relapsed(reader, MOVE, DB, NOW - 10 * MINUTE) is relapsed
-
-
-@pytest.mark.parametrize("replicas", [1, 500])
-@pytest.mark.parametrize(
-    ("restarted", "ready_for", "looping"), [(True, 1, True), (True, 6, False), (False, 1, False)]
-)
-def test_a_pod_that_has_crashed_must_stay_ready_for_a_while(
-    replicas: int, restarted: bool, ready_for: int, looping: bool
-) -> None:
-    moved = replace(
-        pod("db-0", "new"),
-        created=STARTED,
-        restarts=int(restarted),
-        ready_since=NOW - ready_for * MINUTE,
-    )
-    others = (pod(f"db-{n}") for n in range(1, replicas))
-    reader = reader_of(moved, *others, wanted={"db": replicas})
-    assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping
-
-
-@pytest.mark.parametrize(("ready_for", "looping"), [(15, True), (17, False)])
-def test_a_pod_that_crashed_after_eight_minutes_must_run_twice_as_long(
-    ready_for: int, looping: bool
-) -> None:
-    reader = reader_of(crashed("db-0", ago=ready_for, created=STARTED), wanted={"db": 1})
-    assert may_be_crash_looping(reader, MOVE, DB, 5 * MINUTE, NOW) is looping
-
-
-def test_a_job_whose_pod_has_crashed_is_not_crash_looping() -> None:
-    retried = crashed("report-0", created=STARTED, controller_kind="Job")
-    reader = reader_of(retried, wanted={"report": 1})
-    assert not may_be_crash_looping(reader, MOVE, JOB, 5 * MINUTE, NOW)
-    assert may_be_crash_looping(reader, MOVE, JOB._replace(finite=False), 5 * MINUTE, NOW)

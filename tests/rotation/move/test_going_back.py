@@ -40,7 +40,7 @@ from tests.scenarios.policies import stamp
 from tests.twin import catalogue, incidents
 from tests.twin.apps import App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
-from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, is_serving, node_of
+from tests.twin.timeline import DO_NOT_DISRUPT, Timeline, node_of
 
 ABOUT_THE_TIMEOUT = 17 * 60
 """The seconds of ``recoveryTimeout``, of a late resync and of one more start."""
@@ -100,7 +100,11 @@ def test_a_template_that_a_user_has_changed_during_the_move_is_left_alone() -> N
     (deployment,) = at_the_end(run, "Deployment")
     expected = {"example.com/version", names.POD_TEMPLATE_RESTARTED_AT}
     assert annotations_of(deployment["spec"]["template"]).keys() == expected
-    assert (seconds_down(run), len(events(run, "MoveReturned"))) == (0, 1)
+    assert (
+        "a new version of Deployment single/single is not Ready"
+        in run.messages("RotationFailed")[0]
+    )
+    assert (seconds_down(run), events(run, "MoveReturned")) == (0, [])
 
 
 def test_a_failed_pod_is_kept_off_the_other_bad_nodes() -> None:
@@ -269,14 +273,6 @@ def test_an_interrupted_move_reopens_the_old_node_and_leaves_no_taint_or_restart
     assert hosts(run, "single") == old_nodes(run)
     assert (seconds_down(run), leftovers(run)) == (0, [])
     assert nodes in {None, len(at_the_end(run, "NodeClaim"))}
-
-
-def test_an_abort_sends_nothing_back() -> None:
-    run = night(
-        service("web", 2), BAD_IMAGE, at(HOUR + 5 * MINUTE, abort), until=HOUR + 25 * MINUTE
-    )
-    assert len(evictions(run)) == 1
-    assert sum(map(is_serving, at_the_end(run, "Pod", "web"))) == 1
 
 
 def test_a_return_finishes_in_spite_of_a_freeze() -> None:

@@ -117,11 +117,10 @@ def test_the_suspect_successor_is_reopened_with_the_end_of_the_waits() -> None:
     assert leftovers(run) == []
 
 
-def test_a_pod_that_a_freeze_leaves_on_a_bad_node_halts_the_nodepool() -> None:
+def test_a_pod_goes_back_although_the_freeze_that_stopped_its_move_has_ended() -> None:
     freeze = at(65 * MINUTE, annotate_pool, key=names.FREEZE, value=stamp(MONDAY + 70 * MINUTE))
     run = night(DATABASE, BAD_IMAGE, freeze, until=90 * MINUTE)
-    assert "StatefulSet db/db" in run.messages("RotationHalted")[0]
-    assert len(evictions(run)) == 1
+    assert (hosts(run, "db"), run.messages("RotationHalted")) == (old_nodes(run), [])
 
 
 def test_a_node_that_never_expires_is_tried_twice() -> None:

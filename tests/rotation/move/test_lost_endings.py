@@ -1,4 +1,4 @@
-"""A Pod that a stopped move has evicted is verified, whichever response of the move's end is lost."""
+"""A Pod that a stopped move has evicted gets back, whichever response of the move's end is lost."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing_extensions import override
 from hooks import names
 from simulator.cluster.errors import HookCallError
 from simulator.cluster.metacontroller.webhook import Reply
-from simulator.verdict.queries import is_ready, verified_claims
+from simulator.verdict.queries import is_ready
 from tests.scenarios.apps import begin_together
 from tests.scenarios.driver import RotationDriver
 from tests.scenarios.faults import set_image
@@ -34,7 +34,7 @@ class LostResponse(DirectStage):
 
 
 def change_the_strategy(driver: RotationDriver) -> None:
-    driver.amend(strategy="Surge")
+    driver.amend(strategy="Surge", suspend=True)
 
 
 def freeze_briefly(driver: RotationDriver) -> None:
@@ -50,7 +50,7 @@ def abort(driver: RotationDriver) -> None:
 
 @pytest.mark.parametrize("key", [names.MOVES_FIRST, names.ACTIVE_ROTATION])
 @pytest.mark.parametrize("stop", [change_the_strategy, freeze_briefly, abort])
-def test_no_attempt_begins_while_the_moved_pod_is_unready(
+def test_the_pod_gets_back_and_no_further_attempt_begins(
     stop: Callable[[RotationDriver], None], key: str
 ) -> None:
     with LostResponse("lost") as stage:
@@ -63,9 +63,8 @@ def test_no_attempt_begins_while_the_moved_pod_is_unready(
         stage.pause(5)
         stage.key = key
         stop(driver)
-        stage.pause(30)
+        stage.pause(20 * 60)
     assert stage.is_lost
     assert driver.states(claim).count("pending") == 1
     assert driver.unanchored()
-    assert verified_claims(driver.world.pool()) == {claim}
-    assert sum(map(is_ready, driver.world.pods())) == 1
+    assert sum(map(is_ready, driver.world.pods())) == 2

@@ -184,9 +184,9 @@ def test_a_slow_starter_keeps_its_old_pod_beyond_the_timeout_of_the_graceful_dra
     assert remaining_old_nodes(run) == []
 
 
-def test_a_proven_revision_gets_no_scout_and_no_spare_node() -> None:
+def test_a_proven_revision_gets_a_scout_but_no_taint_and_no_spare_node() -> None:
     run = night(service("web", 2), service("api", 2), service("single"))
-    assert evictions(run, "web")[0][0] == evictions(run, "api")[0][0]
+    assert evictions(run, "web")[0][0] == evictions(run, "api")[1][0]
     assert len(run.lives("NodeClaim")) == 2
     assert not any(
         names.CLOSED in labels_of(each.obj) for life in run.lives("Node") for each in life

@@ -19,7 +19,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verification import Recovering, Soaking, VerificationPhase
 from hooks.rotation.state.records import recovery_deadline
-from hooks.rotation.upkeep.verify.judge import judge_overdue
+from hooks.rotation.upkeep.verify.judge import is_within_its_probes, judge_overdue
 from hooks.rotation.upkeep.verify.review import Setback
 from hooks.rotation.upkeep.verify.successor import with_successor
 
@@ -51,7 +51,7 @@ class Verification(Generic[Phase_co]):
                 continue
             found.append(workload)
             # Unless some start slowly, all workloads have the same time. Reading more would change nothing.
-            if not self.record.startups and self._has_time(workload):
+            if not self.record.startups and self.now < self._usual_deadline(workload):
                 break
         return found
 
@@ -61,11 +61,16 @@ class Verification(Generic[Phase_co]):
         return [each for each in self.lagging if self._has_time(each)]
 
     def _has_time(self, workload: Workload) -> bool:
+        if self.now < self._usual_deadline(workload):
+            return True
+        return is_within_its_probes(self.view, self.safety, self.record, workload)
+
+    def _usual_deadline(self, workload: Workload) -> datetime:
         deadline = recovery_deadline(self.record, self.safety, (workload,))
         # The time to recover may have run out during the soak, without any fault of the workload.
         if isinstance(self.phase, Soaking):
             deadline = add_clamped(deadline, self.safety.canary_soak)
-        return self.now < deadline
+        return deadline
 
     @lazy
     def overdue_setback(self) -> Setback | None:

@@ -11,23 +11,25 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from hooks.rotation.context import View
+from hooks.rotation.health.blame import blame
 from hooks.rotation.health.evidence import (
-    fails_on_new_node,
     got_no_node,
-    has_own_fault,
     recovered_only_elsewhere,
+    witness_of,
 )
 from hooks.rotation.health.recovery import (
     has_scaled_down,
     is_progressing,
     is_stuck,
+    judge_moved_pods,
     pods_after_drain,
     quote_cause,
     time_to_recover,
 )
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
+from hooks.rotation.model.verdicts import Cause, State
+from hooks.rotation.state.records import recovery_deadline
 from hooks.rotation.upkeep.verify.review import Setback
 from hooks.rotation.upkeep.verify.successor import successor_has_failed, with_successor
 
@@ -46,6 +48,19 @@ def unproven_successor_has_failed(view: View, record: VerificationRecord) -> boo
     return record.tests_revision and successor_has_failed(view, record)
 
 
+def is_within_its_probes(
+    view: View, safety: Safety, record: VerificationRecord, workload: Workload
+) -> bool:
+    """Return whether a replacement Pod is still starting, and its probes allow more than the usual time."""
+    # Pods that keep being replaced must not prolong the wait for ever.
+    usual_end = recovery_deadline(record, safety, (workload,))
+    verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
+    starting = (each.pod for each in verdicts if each.state is State.STARTING)
+    return any(
+        p.probe_time > safety.recovery_timeout and not p.is_newer(usual_end) for p in starting
+    )
+
+
 def judge_overdue(
     view: View, safety: Safety, record: VerificationRecord, overdue: Sequence[Workload]
 ) -> Setback | None:
@@ -57,16 +72,15 @@ def judge_overdue(
     broken = tuple(each for each in overdue if _is_broken(view, safety, rotation, each))
     if not broken:
         return None
-    on_new_node = any(fails_on_new_node(reader, view.obs.claims, rotation, each) for each in broken)
+    found = (witness_of(reader, view.obs, safety, rotation, each) for each in broken)
+    witnesses = [each for each in found if each is not None]
     no_node = any(got_no_node(reader, rotation, each) for each in broken)
-    # A Pod that fails on a proven revision is more likely to have a fault of its own.
-    on_unproven_node = on_new_node and rotation.tests_revision
     return Setback(
         # The record of a failure awaits nothing, so it needs no times to wait.
         replace(rotation, workloads=broken, startups=(), waiting=False),
-        blames_nodes=on_unproven_node or no_node,
-        broken=tuple(_describe(reader, record, each) for each in broken),
-        on_new_nodes=on_new_node or no_node,
+        blames_nodes=blame(witnesses) is Cause.REVISION or no_node,
+        broken=tuple(_describe(view, safety, record, each) for each in broken),
+        on_new_nodes=bool(witnesses) or no_node,
     )
 
 
@@ -99,7 +113,7 @@ def stalls_on_canary(
         return False
     if not is_stuck(view.reader, record, workload, since):
         return False
-    return fails_on_new_node(view.reader, view.obs.claims, record, workload)
+    return witness_of(view.reader, view.obs, safety, record, workload) is not None
 
 
 def judge_stall(view: View, safety: Safety, record: VerificationRecord) -> Setback | None:
@@ -109,13 +123,12 @@ def judge_stall(view: View, safety: Safety, record: VerificationRecord) -> Setba
     if stalled is None or not recovered_only_elsewhere(view.reader, rotation, stalled):
         return None
     cause = "A Pod stayed unready on that Node, and only a Pod on another node became Ready"
-    broken = replace(_describe(view.reader, record, stalled), cause=cause)
+    broken = replace(_describe(view, safety, record, stalled), cause=cause)
     return Setback(replace(rotation, workloads=(stalled,)), blames_nodes=True, broken=(broken,))
 
 
-def _describe(reader: Reader, record: VerificationRecord, workload: Workload) -> Broken:
-    pods = pods_after_drain(reader, record, workload)
-    unready = [pod for pod in pods if not pod.ready]
-    is_explained = bool(unready) and all(has_own_fault(pod, record) for pod in unready)
-    cause = quote_cause(reader, workload, pods)
+def _describe(view: View, safety: Safety, record: VerificationRecord, workload: Workload) -> Broken:
+    verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
+    is_explained = {each.cause for each in verdicts if not each.is_healthy} == {Cause.WORKLOAD}
+    cause = quote_cause(view.reader, workload, pods_after_drain(view.reader, record, workload))
     return Broken(workload, record.claim, record.started, cause, suspect=not is_explained)

@@ -18,7 +18,7 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.upkeep.verify.actions import continue_without
-from hooks.rotation.upkeep.verify.judge import judge_overdue
+from hooks.rotation.upkeep.verify.judge import is_within_its_probes, judge_overdue
 from hooks.rotation.upkeep.verify.review import Review
 
 
@@ -58,7 +58,9 @@ def _stuck_workloads(
         # A controller may wait for its old Pod to stop before it creates the new one.
         if any(belongs_to(pod, workload) for pod in leaving):
             continue
-        if not lags_during_drain(reader, view.obs.claims, record, workload):
+        if not lags_during_drain(reader, view.obs, safety, record, workload):
+            continue
+        if is_within_its_probes(view, safety, record, workload):
             continue
         # A Pod that was evicted late in the drain gets its whole time too.
         if is_stuck(reader, record, workload, view.now - time_to_recover(record, safety, workload)):

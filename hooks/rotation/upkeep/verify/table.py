@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any, Final, Generic, TypeVar
 
 from hooks.rotation.context import View
-from hooks.rotation.health.recovery import has_relapsed, startup_allowance
+from hooks.rotation.health.recovery import judge_moved_pods, startup_allowance
+from hooks.rotation.health.soak import has_relapsed
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
@@ -127,7 +128,10 @@ def _pod_has_relapsed(verification: Verification[Soaking]) -> bool:
         return False
     reader = verification.view.reader
     workload = verification.awaited[0]
-    return has_relapsed(reader, verification.record, workload, verification.phase.recovered)
+    record = verification.record
+    recovered = verification.phase.recovered
+    verdicts = judge_moved_pods(reader, record, verification.safety, workload, verification.now)
+    return not workload.finite and any(has_relapsed(each, recovered) for each in verdicts)
 
 
 def _pod_has_stalled(verification: PendingVerification) -> bool:

@@ -1,4 +1,4 @@
-"""Close the Nodes whose turn is near to new Pods, so that their Jobs finish, and reopen Nodes that must wait.
+"""Chooses the Nodes that are closed to new Pods because their turn is near, so that their Jobs finish.
 
 A Node is closed when its place in the queue puts its turn within ``closeBefore``. The Node is reopened only
 when its turn is further away even without a queue. Between the two conditions nothing changes, so a shifting
@@ -11,9 +11,9 @@ skip it or to wait for its Jobs, so a NodePool without Jobs costs no read.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -23,29 +23,28 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.closing import AT_LIMITS, is_at_limits, pool_obstacle
 from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.context import View
+from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.decision import (
     DEFAULT_RESYNC_DELAY,
     SHORT_RESYNC_DELAY,
     Decision,
-    Upkeep,
     delay_until_next_sync,
 )
-from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
+from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.selectors import Requirement, Selector
-from hooks.rotation.model.writes import CloseNode, DeleteRotatedClaim, ReopenNode, Write
+from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.backlog import max_closed_nodes
 from hooks.rotation.policy.due import order_key
 from hooks.rotation.policy.windows import HORIZON, occurrences
-from hooks.rotation.reports.closing_events import closed_events, reopened_event
 from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
-from hooks.rotation.state.closed_nodes import close_change, closed_since
-from hooks.rotation.state.halt import faulty_nodes
+from hooks.rotation.state.closed_nodes import closed_since
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
@@ -57,24 +56,31 @@ _NOT_FAULTY: Final = "no halt keeps it closed"
 """A Node does not record why it was closed, so the Event after a halt has to cover both purposes."""
 
 
-def review_closed_nodes(view: View, decision: Decision) -> Upkeep:
-    """Return the writes that close and reopen the NodePool's Nodes for the sake of their Jobs."""
+@dataclass(frozen=True, slots=True)
+class JobsPlan:
+    """The Nodes that should be closed for their Jobs."""
+
+    closed: tuple[str, ...] = ()
+    reopened: Mapping[str, str] = field(default_factory=dict)
+    """Why each of the other closed Nodes is reopened, as a clause that follows "because"."""
+    resync_after: timedelta = DEFAULT_RESYNC_DELAY
+    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
+
+
+def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPlan:
+    """Return the plan for the NodePool. ``closed`` are the closed Nodes that have no other reason to be."""
     governed = view.governed
     jobs = None if governed is None else governed.policy.jobs
-    faulty = faulty_nodes(view.pool, view.governance.policy)
-    closed = [node for node in view.obs.nodes if node.closed and node.name not in faulty]
-    # `hooks.rotation.upkeep.returns` reopens the Nodes that a move has closed.
-    closed = [node for node in closed if node.closed_for is None]
     busy = [] if jobs is None or jobs.close_before else _held_up_by_jobs(view, decision)
     needed = closed or busy or (jobs is not None and jobs.close_before)
     # The response to a delete removes the placeholder Pod, and must not be delayed.
     if not needed or any(isinstance(write, DeleteRotatedClaim) for write in decision.writes):
-        return Upkeep()
+        return _keeping(closed, {})
     if governed is None or jobs is None:
         obstacle = f"{_NOT_FAULTY}, and no valid RotationPolicy that waits for Jobs applies to the NodePool"
     elif not (obstacle := pool_obstacle(governed.situation)):
-        return _Review(view, governed.situation, jobs, closed, busy).upkeep()
-    return _reopen(view, {node.name: obstacle for node in closed})
+        return _Review(view, governed.situation, jobs, closed, busy).plan()
+    return _keeping(closed, {node.name: obstacle for node in closed})
 
 
 def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
@@ -90,16 +96,10 @@ def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
     return sorted((c for c in claims if c.uid in uids or c.name == name), key=order_key)
 
 
-def _reopen(view: View, reasons: Mapping[str, str]) -> Upkeep:
-    """Return the writes that reopen the Nodes named in ``reasons``, and the Events that go with them."""
-    writes: list[Write] = []
-    for node in [node for node in view.obs.nodes if node.name in reasons][:MAX_CHANGES]:
-        claim = view.claim_of(node)
-        # The Event comes first, because nothing on a reopened Node could make a later sync create it.
-        if claim is not None:
-            writes.append(reopened_event(claim, node, reasons[node.name], view.now))
-        writes.append(ReopenNode(node.name))
-    return Upkeep(writes=tuple(writes), events=tuple(closed_events(view, reasons)))
+def _keeping(closed: list[Node], reasons: Mapping[str, str]) -> JobsPlan:
+    """Return the plan that keeps the Nodes closed, except for the first few that ``reasons`` names."""
+    reopened = dict(list(reasons.items())[:MAX_CHANGES])
+    return JobsPlan(tuple(node.name for node in closed if node.name not in reopened), reopened)
 
 
 class _Review:
@@ -131,35 +131,27 @@ class _Review:
         self._limit = max_closed_nodes(jobs, staying)
         self._next_closing: datetime | None = None
 
-    def upkeep(self) -> Upkeep:
-        """Return this sync's writes. A sync that reopens a Node closes none, so the limit always applies."""
+    def plan(self) -> JobsPlan:
+        """Return this sync's plan. A sync that reopens a Node closes none, so the limit always applies."""
         view = self._view
         checks = self._checks
         reasons = {node.name: why for node in self._closed if (why := self._why_reopen(node))}
         reasons = reasons or self._surplus()
-        closings: tuple[Write, ...] = ()
+        closings: tuple[str, ...] = ()
         room = self._limit - len(self._closed)
         if not reasons and room > 0:
-            closings = self._close(self._wanted(min(room, MAX_CHANGES)))
+            closings = self._confirmed(self._wanted(min(room, MAX_CHANGES)))
         elif not reasons:
             reasons = self._give_way()
-        return _reopen(view, reasons) + Upkeep(
-            writes=(*closings, *self._protections(reasons)),
+        plan = _keeping(self._closed, reasons)
+        return replace(
+            plan,
+            closed=(*plan.closed, *closings),
             resync_after=min(
                 checks.recheck_after, delay_until_next_sync(view.now, self._next_closing)
             ),
             examined=checks.to_cache(),
         )
-
-    def _protections(self, reopening: Container[str]) -> list[Write]:
-        """Return the writes that keep ``do-not-disrupt`` on exactly the closed Nodes that run Jobs."""
-        writes: list[Write] = []
-        for node, claim in self._waiting():
-            if node.name not in reopening and _needs_change(node, self._checks.known(claim)):
-                check = self._checks.confirm(claim)
-                if check is not None and _needs_change(node, check):
-                    writes.append(CloseNode(node.name, self._view.now, protect=not check.is_idle))
-        return writes[:MAX_CHANGES]
 
     # --- Reopening. ---
 
@@ -168,6 +160,8 @@ class _Review:
         since = closed_since(node)
         if since is None:
             return "its taint, label or annotation was changed"
+        if claim is not None and _takes_pods_back(claim):
+            return "the Pods of its move may have to come back"
         if claim is None or claim.deleting or claim.name in self._lanes:
             # The Node stays closed through its rotation, and until it is gone.
             return ""
@@ -241,7 +235,7 @@ class _Review:
         wanted: list[Claim] = []
         slow: list[tuple[timedelta, str, Claim]] = []
         for claim, check in self._upcoming() if self._lead else self._held_up():
-            if claim.node_name in closed or not _is_wanted(check):
+            if claim.node_name in closed or _takes_pods_back(claim) or not _is_wanted(check):
                 continue
             if self._age(check) > self._patience and claim.name not in self._lanes:
                 slow.append((self._age(check), claim.name, claim))
@@ -293,8 +287,8 @@ class _Review:
     def _will_be_skipped(self, check: ClosingCheck | None) -> bool:
         return check is not None and (bool(check.obstacle) or self._age(check) > self._patience)
 
-    def _close(self, claims: list[Claim]) -> tuple[Write, ...]:
-        """Return the writes that close the Nodes, as far as the API server confirms that they are needed."""
+    def _confirmed(self, claims: list[Claim]) -> tuple[str, ...]:
+        """Return the names of the Nodes, as far as the API server confirms that they need closing."""
         nodes = [claim.node_name for claim in claims if _is_wanted(self._checks.confirm(claim))]
         if not nodes:
             return ()
@@ -315,14 +309,11 @@ class _Review:
             return ()
         still_open = [name for name in nodes if name not in closed]
         room = max(self._limit - len(closed), 0)
-        return tuple(CloseNode(name, view.now) for name in still_open[:room])
+        return tuple(still_open[:room])
 
 
-def _needs_change(node: Node, check: ClosingCheck | None) -> bool:
-    """Return whether the closed Node's protection does not match what is known about its Jobs."""
-    if check is None or not (check.is_idle or check.busy_since):
-        return False
-    return close_change(node, ALWAYS, protect=not check.is_idle) is not None
+def _takes_pods_back(claim: Claim) -> bool:
+    return isinstance(claim.move, MoveState) and not claim.move.is_advancing
 
 
 def _is_wanted(check: ClosingCheck | None) -> bool:

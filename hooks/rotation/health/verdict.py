@@ -1,0 +1,236 @@
+"""Gives the one verdict on a Pod that the move, the soak, the verification, the watch and the halt use.
+
+The verdict depends only on the Pod, the time, and the :class:`Terms` that the caller knows.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
+from hooks.rotation.model.pods import STARTING_REASONS, Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
+from hooks.rotation.policy.windows import DAY
+
+MAX_STARTUP: Final = timedelta(hours=3)
+"""The longest start that is believed, from a Pod's past or from its probes."""
+RECENT: Final = timedelta(hours=1)
+"""How long a crash or the loss of a Pod counts. Healthy containers also crash now and then."""
+_KUBELET_DELAY: Final = timedelta(seconds=10)
+"""How long a working kubelet takes to report a change."""
+
+_MISSING_OBJECT: Final = re.compile(
+    r"InvalidImageName|(ErrImagePull|ImagePullBackOff|CreateContainerConfigError)"
+    r".*(not found|manifest unknown|couldn't find key)"
+)
+"""What the kubelet reports for an image tag, a Secret or a ConfigMap that exists for no node."""
+_UNUSABLE_IMAGE: Final = re.compile(
+    r"no match for platform|media ?type|failed to extract|no space left", re.IGNORECASE
+)
+"""What the kubelet reports for an image that the registry has, but that this node cannot use."""
+_FAILED_PULLS: Final = frozenset({"ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"})
+_SIGNS_OF_A_START: Final = frozenset(
+    {Sign.NO_STATUS, Sign.UNSCHEDULED, Sign.NOT_RUNNING, Sign.NOT_READY}
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Terms:
+    """What the verdict needs to know, and the Pod does not show."""
+
+    timeout: timedelta = Safety().recovery_timeout
+    """The policy's ``recoveryTimeout``."""
+    time_to_start: timedelta = ZERO
+    """The time for a start without an error, if that is longer than ``timeout``."""
+    was_unsteady: bool = False
+    """Whether :func:`is_unsteady` was true for the Pod's predecessor."""
+    is_slow_anywhere: bool = False
+    """Whether a Pod of the workload has been just as unready after a return to its old node."""
+    is_new_version: bool = False
+    flaps_since: datetime = NEVER
+    """When the Pod first relapsed, if it has been unable to complete a soak since."""
+    has_healthy_neighbour: bool = False
+    """Whether another workload Pod is healthy on the Pod's node."""
+    changes_revision: bool = True
+    """Whether the Pod's node differs from its predecessor's node."""
+
+
+_USUAL_TERMS: Final = Terms()
+
+
+def judge(pod: Pod, now: datetime, terms: Terms = _USUAL_TERMS) -> Verdict:
+    """Return whether the Pod is healthy, starting or failing, since when, and what the cause points to."""
+    sign = _sign_of(pod, now, terms)
+    if sign is Sign.READY:
+        return Verdict(pod, State.HEALTHY, sign, pod.last_change or ALWAYS, NEVER)
+    since = _troubled_since(pod, sign) or now
+    deadline = _deadline(pod, sign, since, terms)
+    is_starting = sign in _SIGNS_OF_A_START and now < deadline
+    state = State.STARTING if is_starting else State.FAILING
+    return Verdict(pod, state, sign, since, deadline, _cause_of(pod, sign, terms))
+
+
+# --- The sign. The first rule that applies is the reason for the verdict. ---
+
+
+def _sign_of(pod: Pod, now: datetime, terms: Terms) -> Sign:
+    if not pod.has_status:
+        return Sign.NO_STATUS
+    if not pod.node_name:
+        return Sign.UNSCHEDULED
+    if _is_lost(pod, now):
+        return Sign.LOST
+    if pod.ready:
+        return _sign_of_ready_pod(pod, now, terms)
+    return _reported_error(pod) or _sign_without_error(pod, now, terms)
+
+
+def _is_lost(pod: Pod, now: datetime) -> bool:
+    """Return whether the kubelet has evicted the Pod, or has died with it."""
+    if not pod.unready:
+        return False
+    if not isinstance(pod.ends_by, datetime):
+        return pod.phase == "Failed"
+    # A Pod that fails while it shuts down has only been deleted.
+    if (pod.last_change or now) >= pod.ends_by - pod.grace:
+        return False
+    return pod.phase == "Failed" or now - pod.ends_by > _KUBELET_DELAY
+
+
+def _sign_of_ready_pod(pod: Pod, now: datetime, terms: Terms) -> Sign:
+    # No more can be expected of the Pod than of its predecessor.
+    if terms.was_unsteady:
+        return Sign.READY
+    if _may_crash_again(pod, now, terms.timeout):
+        return Sign.CRASHING
+    if (pod.last_change or ALWAYS) > terms.flaps_since:
+        return Sign.RELAPSED
+    return Sign.READY
+
+
+def _reported_error(pod: Pod) -> Sign | None:
+    reason = pod.problem.partition(":")[0]
+    if reason in STARTING_REASONS:
+        return None
+    if reason == "CrashLoopBackOff":
+        return Sign.CRASHING
+    if _UNUSABLE_IMAGE.search(pod.problem):
+        return Sign.START_ERROR
+    if _MISSING_OBJECT.match(pod.problem):
+        return Sign.MISSING_OBJECT
+    return Sign.PULL_FAILED if reason in _FAILED_PULLS else Sign.START_ERROR
+
+
+def _sign_without_error(pod: Pod, now: datetime, terms: Terms) -> Sign:
+    if _may_crash_again(pod, now, terms.timeout):
+        return Sign.CRASHING
+    if _time_until_unready(pod):
+        return Sign.RELAPSED
+    if pod.phase == "Pending" and pod.running_since is None:
+        return Sign.NOT_RUNNING
+    return Sign.NOT_READY
+
+
+def _may_crash_again(pod: Pod, now: datetime, timeout: timedelta) -> bool:
+    """Return whether a container has crashed, and has not yet run twice as long as before."""
+    crash = pod.last_crash
+    if crash is None or crash.ran / max(crash.restarts, 1) > RECENT:
+        return False
+    if crash.restarted is None:
+        return True
+    running_for = now - crash.restarted
+    # A single crash that has not repeated by now is over.
+    if crash.restarts <= 1 and running_for >= timeout:
+        return False
+    return running_for < min(2 * crash.ran, DAY)
+
+
+def _time_until_unready(pod: Pod) -> timedelta:
+    """Return how long after its start the Pod turned unready, or zero if it has never been Ready."""
+    if pod.phase == "Pending" or not pod.unready:
+        return ZERO
+    if not isinstance(pod.started, datetime) or not isinstance(pod.ready_since, datetime):
+        return ZERO
+    # The kubelet first sets the Ready condition to False when it accepts the Pod.
+    span = pod.ready_since - pod.started
+    return span if span > _KUBELET_DELAY else ZERO
+
+
+# --- The times and the cause. ---
+
+
+def _troubled_since(pod: Pod, sign: Sign) -> datetime | None:
+    # Each restart changes the Ready condition, so that does not show when a crash loop began.
+    is_loop = sign is Sign.CRASHING and pod.last_crash is not None and pod.last_crash.restarts > 1
+    if isinstance(pod.created, datetime) and (is_loop or pod.phase == "Pending"):
+        return pod.created
+    return pod.last_change
+
+
+def _deadline(pod: Pod, sign: Sign, since: datetime, terms: Terms) -> datetime:
+    deadline = add_clamped(since, terms.timeout)
+    if sign in _SIGNS_OF_A_START:
+        deadline = max(deadline, add_clamped(since, terms.time_to_start))
+    if not sign.is_error and pod.probe_time and pod.running_since is not None:
+        probe_ends = add_clamped(pod.running_since, pod.probe_time)
+        deadline = max(deadline, min(probe_ends, add_clamped(since, MAX_STARTUP)))
+    return deadline
+
+
+def _cause_of(pod: Pod, sign: Sign, terms: Terms) -> Cause:
+    if _is_own_fault(sign, terms):
+        return Cause.WORKLOAD
+    if sign in {Sign.PULL_FAILED, Sign.UNSCHEDULED}:
+        return Cause.SURROUNDINGS
+    if sign is Sign.NO_STATUS:
+        return Cause.UNKNOWN
+    # Any node can be lost.
+    if not terms.has_healthy_neighbour and sign is not Sign.LOST:
+        return Cause.REVISION
+    # A Pod that waits without an error can lack a volume's Secret, which only its Events show.
+    if pod.phase == "Pending" and not sign.is_error:
+        return Cause.UNKNOWN
+    # The node works for other Pods, so it is suspect only if it differs from the old node.
+    return Cause.REVISION if terms.changes_revision else Cause.UNKNOWN
+
+
+def _is_own_fault(sign: Sign, terms: Terms) -> bool:
+    if sign is Sign.MISSING_OBJECT or terms.is_new_version:
+        return True
+    if sign in {Sign.CRASHING, Sign.RELAPSED}:
+        return terms.was_unsteady
+    return sign is Sign.NOT_READY and terms.is_slow_anywhere
+
+
+# --- What a Pod shows about its past. ---
+
+
+def is_unsteady(pod: Pod, now: datetime, timeout: timedelta) -> bool:
+    """Return whether a Ready Pod has crashed in the last day, or has been unready within ``timeout``."""
+    if pod.last_crash is not None and now - (pod.last_crash.restarted or now) < DAY:
+        return True
+    if not isinstance(pod.ready_since, datetime) or now - pod.ready_since >= timeout:
+        return False
+    return startup_time(pod) is None
+
+
+def startup_time(pod: Pod) -> timedelta | None:
+    """Return how long a Ready Pod took to become Ready once it had a node, or None if that is unknown.
+
+    A Pod that was unready for a moment soon after its start looks like one that has started slowly.
+    """
+    restarted = None if pod.last_crash is None else pod.last_crash.restarted
+    starts = [at for at in (pod.created, pod.started, restarted) if isinstance(at, datetime)]
+    if not pod.ready or not starts or not isinstance(pod.ready_since, datetime):
+        return None
+    took = pod.ready_since - max(starts)
+    return took if ZERO <= took <= MAX_STARTUP else None
+
+
+def time_to_fail(pod: Pod) -> timedelta:
+    """Return how long a failing Pod had worked, or zero if it has never worked."""
+    return _time_until_unready(pod) if pod.last_crash is None else pod.last_crash.ran

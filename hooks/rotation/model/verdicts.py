@@ -1,0 +1,74 @@
+"""Defines the verdict on a Pod. :mod:`hooks.rotation.health.verdict` has the rules.
+
+The values of :class:`Sign` and :class:`Cause` are stored in the records of moves.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from enum import StrEnum
+
+from hooks.rotation.model.pods import Pod
+
+
+class State(StrEnum):
+    """How a Pod is doing."""
+
+    HEALTHY = "healthy"
+    STARTING = "starting"
+    FAILING = "failing"
+
+
+class Sign(StrEnum):
+    """What the Pod's status shows. It is the reason for the verdict."""
+
+    READY = "Ready"
+    NO_STATUS = "NoStatus"
+    UNSCHEDULED = "Unscheduled"
+    NOT_RUNNING = "NotRunning"
+    NOT_READY = "NotReady"
+    MISSING_OBJECT = "MissingObject"
+    PULL_FAILED = "PullFailed"
+    START_ERROR = "StartError"
+    CRASHING = "Crashing"
+    RELAPSED = "Relapsed"
+    LOST = "Lost"
+
+    @property
+    def is_error(self) -> bool:
+        """Whether the kubelet reports an error for a container."""
+        return self in {Sign.MISSING_OBJECT, Sign.PULL_FAILED, Sign.START_ERROR, Sign.CRASHING}
+
+
+class Cause(StrEnum):
+    """What a failure points to."""
+
+    WORKLOAD = "workload"
+    SURROUNDINGS = "surroundings"
+    REVISION = "revision"
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """Whether one Pod is healthy, starting or failing, why, and since when."""
+
+    pod: Pod
+    state: State
+    sign: Sign
+    since: datetime
+    deadline: datetime
+    """From when the trouble is more than a slow or bumpy start. This is NEVER for a healthy Pod."""
+    cause: Cause = Cause.UNKNOWN
+    """What this Pod alone points to. :mod:`hooks.rotation.health.blame` weighs several Pods."""
+
+    @property
+    def is_healthy(self) -> bool:
+        """Whether the Pod is Ready, and can be expected to stay so."""
+        return self.state is State.HEALTHY
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the Pod reports an error, has relapsed, or has used up its time to start."""
+        return self.state is State.FAILING

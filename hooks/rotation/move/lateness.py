@@ -1,0 +1,141 @@
+"""Decides when a workload of a move has had its time, and whether it then goes back."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+from hooks.rotation.health.recovery import quote_cause
+from hooks.rotation.health.soak import has_relapsed, soak_end
+from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
+from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.verdicts import Cause, Sign, Verdict
+from hooks.rotation.move.progress import Progress
+from hooks.rotation.move.terms import seconds
+
+
+def with_outcome(
+    reader: Reader, workload: Progress, move: MoveState, safety: Safety, now: datetime
+) -> Progress:
+    """Return the workload with its failure recorded, if it has failed in this sync or an earlier one."""
+    if workload.record.failed_at is not None:
+        return replace(workload, record=_with_result_of_return(workload, safety, now))
+    if workload.is_given_up:
+        return workload
+    workload = replace(workload, record=_with_relapse(workload, move, safety, now))
+    if _cannot_soak(workload, move, safety):
+        cause = Cause.REVISION if move.changes_revision else Cause.UNKNOWN
+        return _failed(workload, Sign.RELAPSED, cause, now)
+    # An abort does not wait for a failing Pod to recover.
+    is_impatient = move.stop_reason == Reason.ABORTED and bool(workload.missing)
+    is_failing = any(each.is_failing for each in workload.returnable)
+    if (is_impatient and is_failing) or _is_late(workload, safety.recovery_timeout, now):
+        return _outcome_of_late(reader, workload, now)
+    return workload
+
+
+def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
+    record = workload.record
+    if record.since is None or not workload.outstanding:
+        return False
+    # A workload that keeps getting new healthy Pods is not stuck, for example in its own rolling update.
+    waited = now - max((record.since, *(each.since for each in workload.healthy)))
+    awaited = workload.returnable or workload.unhealthy
+    if waited > timeout and any(each.deadline < now for each in awaited):
+        return True
+    # No Pod reaches its deadline if none is created, or if the Pods keep being replaced.
+    allowed = max((seconds(record.limit), *(each.deadline - each.since for each in awaited)))
+    return waited > allowed + seconds(record.grace)
+
+
+def _outcome_of_late(reader: Reader, late: Progress, now: datetime) -> Progress:
+    record = late.record
+    if late.returnable:
+        worst = min(late.returnable, key=lambda each: (not each.is_failing, each.deadline))
+        # A second Pod can fail because the old Pod, which still runs, has a lock.
+        may_lack_a_lock = not late.missing and worst.sign in {Sign.NOT_READY, Sign.CRASHING}
+        is_in_doubt = may_lack_a_lock and worst.cause is Cause.REVISION
+        return _failed(late, worst.sign, Cause.UNKNOWN if is_in_doubt else worst.cause, now)
+    if late.unhealthy:
+        return replace(late, record=replace(record, is_given_up=True))
+    if len(late.healthy) < record.pods - record.left:
+        # A controller reports why it cannot create a Pod, such as a quota.
+        is_explained = bool(quote_cause(reader, record.workload, ()))
+        return _failed(late, Sign.NO_STATUS, Cause.WORKLOAD if is_explained else Cause.UNKNOWN, now)
+    # A Pod that was not moved has failed, or a custom controller has scaled down. No return would help.
+    # The move continues once the lower number is stored.
+    smaller = record.workload._replace(ready=late.ready)
+    return replace(late, record=replace(record, workload=smaller))
+
+
+def _failed(workload: Progress, sign: Sign, cause: Cause, now: datetime) -> Progress:
+    record = workload.record
+    failed = replace(
+        record,
+        failed_at=now.replace(microsecond=0),
+        failed_after=int((now - (record.since or now)).total_seconds()),
+        sign=sign,
+        points_to=cause,
+    )
+    return replace(workload, record=failed)
+
+
+# --- Pods that cannot complete a soak. ---
+
+
+def _with_relapse(
+    workload: Progress, move: MoveState, safety: Safety, now: datetime
+) -> MovingWorkload:
+    """Return the record with the time of the first relapse after which the Pods have not soaked."""
+    record = workload.record
+    if record.relapsed_at is not None and now < soak_end(
+        _since_relapse(workload), safety.canary_soak
+    ):
+        return record
+    relapsed = [each for each in workload.soaking if has_relapsed(each, move.recovered)]
+    has_soaked = now >= soak_end(relapsed, safety.canary_soak)
+    return replace(record, relapsed_at=None if has_soaked else now.replace(microsecond=0))
+
+
+def _since_relapse(workload: Progress) -> list[Verdict]:
+    # Each Pod of a workload may stumble once as it warms up, so later Pods do not count.
+    relapsed_at = workload.record.relapsed_at or ALWAYS
+    return [each for each in workload.soaking if not each.pod.is_newer(relapsed_at)]
+
+
+def _cannot_soak(workload: Progress, move: MoveState, safety: Safety) -> bool:
+    """Return whether the Pods still relapse, ``recoveryTimeout`` after they have begun to."""
+    limit = add_clamped(workload.record.relapsed_at or NEVER, safety.recovery_timeout)
+    changed = (
+        each for each in _since_relapse(workload) if (each.pod.last_change or ALWAYS) > limit
+    )
+    return any(has_relapsed(each, move.recovered) for each in changed)
+
+
+# --- What a return shows. ---
+
+
+def pods_sent_back(workload: Progress, safety: Safety, now: datetime) -> list[Verdict]:
+    """Return the verdicts on the Pods that have returned, if they can show what the failure points to."""
+    record = workload.record
+    if record.failed_at is None or record.points_to in {Cause.WORKLOAD, Cause.SURROUNDINGS}:
+        return []
+    # The Pod gets as much time as it had on the new node.
+    terms = Terms(safety.recovery_timeout, seconds(record.failed_after))
+    return [judge(p, now, terms) for p in workload.on_old_node if p.is_newer(record.failed_at)]
+
+
+def _with_result_of_return(workload: Progress, safety: Safety, now: datetime) -> MovingWorkload:
+    record = workload.record
+    verdicts = pods_sent_back(workload, safety, now)
+    if any(each.is_healthy for each in verdicts):
+        return replace(record, works_on_old_node=True)
+    for verdict in verdicts:
+        if verdict.deadline < now:
+            is_slow = record.is_slow_anywhere or verdict.sign is record.sign is Sign.NOT_READY
+            return replace(record, points_to=Cause.WORKLOAD, is_slow_anywhere=is_slow)
+    return record

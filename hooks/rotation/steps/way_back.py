@@ -1,0 +1,139 @@
+"""The steps of a move that has stopped or failed. The old node is uncordoned, and stays protected.
+
+When each moved Pod is healthy or back, :mod:`hooks.rotation.steps.move_end` ends the attempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from hooks.rotation.checks.closing import can_spare_node
+from hooks.rotation.context import GovernedRotation
+from hooks.rotation.health.blame import Witness, blame
+from hooks.rotation.model.decision import Decision, LogLine, Step
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.model.writes import UndoRestarts, UnprotectNode, Write
+from hooks.rotation.move import going_back
+from hooks.rotation.move.guard import is_return_recorded
+from hooks.rotation.move.pace import has_scout_arrived
+from hooks.rotation.move.progress import Progress
+from hooks.rotation.move.wording import describe_failure, describe_stranded_pod
+from hooks.rotation.move_context import MovingRotation, stored_ending
+from hooks.rotation.reports.move_events import returned_event
+from hooks.rotation.state.node_marks import unprotect_change
+from hooks.rotation.steps.move import evict, keep_moving, poll_delay, record_after, store
+from hooks.rotation.steps.protect import protect
+
+
+def wind_down(rotation: MovingRotation) -> Decision:
+    """Uncordon the old node of a stopped move, and keep it until each moved Pod is healthy or back."""
+    claim = rotation.claim
+    move = rotation.move
+    reason, cause = rotation.reason_to_stop or stored_ending(move.stop_reason, move.cause)
+    if rotation.read_error is None:
+        move = record_after(rotation, (), [each for each in rotation.workloads if each.outstanding])
+    stopped = move.stopped or rotation.now.replace(microsecond=0)
+    move = replace(move, stopped=stopped, stop_reason=reason.value, cause=cause)
+    writes = (
+        *store(rotation, move),
+        *uncordon_old_node(rotation),
+        *protect(rotation, claim.node_name),
+    )
+    # A restart that went on would replace a healthy Pod.
+    if rotation.is_stopped_by_user and any(each.is_restarted for each in rotation.workloads):
+        writes += (UndoRestarts(claim.node_name, rotation.now),)
+    return keep_moving(rotation, move, writes)
+
+
+def go_back(rotation: MovingRotation) -> Decision:
+    """Uncordon the old node, and send the Pods back that have not become Ready on other nodes in time."""
+    claim = rotation.claim
+    now = rotation.now
+    workloads = rotation.workloads
+    move = rotation.move
+    if move.returned is None:
+        late = [each for each in workloads if each.record.failed_at is not None]
+        move = replace(
+            move,
+            returned=now.replace(microsecond=0),
+            cause=describe_failure(rotation.reader, late),
+            has_faulty_successor=_should_close_successor(rotation, late),
+            has_settled_pods=_has_settled_pods(rotation),
+        )
+    # Returns take turns, because each closes the old nodes of the others.
+    must_wait = going_back.awaits_another_return(rotation.reader, claim)
+    returning = () if must_wait else workloads
+    claims = rotation.view.obs.claims
+    move = replace(
+        move,
+        workloads=tuple(each.record for each in workloads),
+        awaited=f"the failed Pods to return to Node {claim.node_name}",
+        closed=going_back.nodes_to_avoid(rotation.reader, move, returning, claim, claims, now),
+    )
+    writes = (*store(rotation, move), *uncordon_old_node(rotation))
+    if any(each.is_restarted for each in workloads):
+        writes += (UndoRestarts(claim.node_name, now),)
+    # The scheduler must have seen the taints before it places a Pod again.
+    is_prepared = move.closed == rotation.move.closed
+    if is_prepared and is_return_recorded(rotation.pool, claim.name, move):
+        for each in returning:
+            pods = going_back.pods_to_send_back(each, now)
+            writes += evict(rotation, move, pods, len(pods))
+    event = returned_event(rotation, move)
+    return Decision(
+        Step.GO_BACK,
+        Reason.RETURNING,
+        move.cause.removesuffix("."),
+        claim=claim.name,
+        writes=writes,
+        move=move,
+        resync_after=poll_delay(rotation, move),
+        reports=(LogLine("move returned", (("why", move.cause),), once=event.name, warning=True),),
+        events=(event,),
+    )
+
+
+def _has_settled_pods(rotation: MovingRotation) -> bool:
+    others = [each for each in rotation.workloads if each.record.failed_at is None]
+    return has_scout_arrived(rotation.move, others)
+
+
+def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) -> bool:
+    """Return whether further Pods may fail on the successor, and the NodePool can spare it."""
+    successor = rotation.view.claim_named(rotation.claim.surge_claim)
+    if successor is None or not _is_successor_suspect(rotation, late):
+        return False
+    return can_spare_node(rotation.governed.candidate(rotation.reader, successor, Mode.SURGE))
+
+
+def _is_successor_suspect(rotation: MovingRotation, late: Sequence[Progress]) -> bool:
+    move = rotation.move
+    # A Pod that the user deletes must not be scheduled there again.
+    if describe_stranded_pod(rotation.reader, late):
+        return True
+    witnesses: list[Witness] = []
+    for each in rotation.workloads:
+        there = [v for v in each.replacements if v.pod.node_name == move.successor]
+        causes = [verdict.cause for verdict in there if verdict.is_failing]
+        if there and each.record.failed_at is not None:
+            causes = [each.record.points_to]
+        witnesses += (Witness(each.record.key, move.successor, cause) for cause in causes)
+    found = {each.cause for each in witnesses} - {Cause.WORKLOAD}
+    if Cause.SURROUNDINGS in found or blame(witnesses) is not Cause.WORKLOAD:
+        return True
+    # One failure is enough for an untested node on which nothing works.
+    verification = rotation.lane.to_verify
+    is_untested = verification is not None and verification.tests_revision
+    return bool(found) and is_untested and not _has_settled_pods(rotation)
+
+
+def uncordon_old_node(rotation: GovernedRotation) -> tuple[Write, ...]:
+    """Return the write that lets the old Node take Pods and traffic again. It keeps ``do-not-disrupt``."""
+    name = rotation.claim.node_name
+    node = rotation.view.node_named(name)
+    if node is not None and unprotect_change(node, keep=True) is None:
+        return ()
+    return (UnprotectNode(name, rotation.claim.name, keep=True),)

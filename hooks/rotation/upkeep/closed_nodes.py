@@ -1,0 +1,122 @@
+"""Says which Nodes should be closed to new Pods and why, and makes it so. No step closes or reopens a Node.
+
+Each reason comes from a stored record or from the Node's Jobs. So no way of ending a move, a return or a halt
+needs its own cleanup.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+
+from hooks.rotation.context import View
+from hooks.rotation.model.closing import Closing, Purpose
+from hooks.rotation.model.decision import Decision
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodes import Node
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.writes import CloseNode, EvictPods, ReopenNode, Write
+from hooks.rotation.reports.closing_events import closed_events, reopened_event
+from hooks.rotation.selection.closing_checks import cache_key
+from hooks.rotation.state.closed_nodes import close_change
+from hooks.rotation.state.halt import faulty_nodes
+from hooks.rotation.upkeep.closing_for_jobs import JobsPlan, plan_for_jobs
+
+
+def with_closed_nodes(view: View, decision: Decision) -> Decision:
+    """Return the decision with the writes that close and reopen Nodes, and the Events about them."""
+    wanted, jobs = nodes_to_keep_closed(view, decision)
+    writes = [*decision.writes, *_changes(view, wanted, jobs)]
+    # A Pod that is evicted first could be scheduled on a Node that is about to be closed.
+    writes.sort(key=lambda write: isinstance(write, EvictPods))
+    return replace(
+        decision,
+        writes=tuple(writes),
+        events=(*decision.events, *closed_events(view, wanted)),
+        resync_after=min(decision.resync_after, jobs.resync_after),
+        examined={**decision.examined, **jobs.examined},
+    )
+
+
+def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Closing], JobsPlan]:
+    """Return why each Node should be closed, by its name, and the details of the plan for Jobs."""
+    wanted: dict[str, Closing] = {}
+    if decision.move is not None and decision.claim is not None:
+        wanted = dict.fromkeys(decision.move.closed, Closing(Purpose.MOVE, decision.claim))
+    # The last lane of a sync looks after the whole NodePool.
+    if not view.obs.last_turn:
+        return wanted, JobsPlan()
+    if not view.pool.deleting:
+        wanted = {**dict(_for_other_moves(view, decision)), **dict(_for_halt(view)), **wanted}
+    others = [
+        n for n in view.obs.nodes if n.closed and n.closed_for is None and n.name not in wanted
+    ]
+    jobs = plan_for_jobs(view, decision, others)
+    return dict.fromkeys(jobs.closed, Closing(Purpose.JOBS)) | wanted, jobs
+
+
+def _changes(view: View, wanted: Mapping[str, Closing], jobs: JobsPlan) -> Iterator[Write]:
+    closed = {node.name: node for node in view.obs.nodes if node.closed}
+    for name in closed | dict.fromkeys(wanted):
+        if name in wanted:
+            if _needs_closing(view, closed.get(name), wanted[name]):
+                yield CloseNode(name, view.now, wanted[name])
+        elif view.obs.last_turn:
+            claim = view.claim_of(closed[name])
+            # The Event comes first, because nothing on a reopened Node could make a later sync create it.
+            if claim is not None and name in jobs.reopened:
+                yield reopened_event(claim, closed[name], jobs.reopened[name], view.now)
+            yield ReopenNode(name)
+
+
+def _needs_closing(view: View, closed: Node | None, why: Closing) -> bool:
+    """Return whether the Node is open, or has lost a part of its closing."""
+    if closed is None:
+        return True
+    if close_change(closed, view.now, why) is None or closed.deleting:
+        return False
+    with suppress(ReadError):
+        # The request can show a Node that has been reopened since.
+        current = view.reader.briefly().node(closed.name)
+        return current is not None and current.closed
+    return False
+
+
+def _for_other_moves(view: View, decision: Decision) -> Iterator[tuple[str, Closing]]:
+    """Yield the closed Nodes that a return suspects, or that a move in any lane or NodePool still lists."""
+    suspects = {each.faulty for each in view.pool.returns.moves}
+    for node in view.obs.nodes:
+        if node.closed_for is None:
+            continue
+        is_decided = decision.move is not None and node.closed_for == decision.claim
+        if node.name in suspects or (not is_decided and _is_listed(view, node.closed_for, node)):
+            yield node.name, Closing(Purpose.MOVE, node.closed_for)
+
+
+def _is_listed(view: View, name: str, node: Node) -> bool:
+    try:
+        claim = view.reader.claim(name)
+    except ReadError:
+        return True
+    if claim is None or claim.deleting or not claim.is_moving:
+        return False
+    return isinstance(claim.move, MoveState) and node.name in claim.move.closed
+
+
+def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:
+    for name in faulty_nodes(view.pool, view.governance.policy):
+        node = view.node_named(name)
+        if (node is not None and node.closed) or _is_still_faulty(view, name):
+            yield name, Closing(Purpose.HALT)
+
+
+def _is_still_faulty(view: View, node: str) -> bool:
+    # A Node whose closing was refused within the last minute is in `examined`.
+    if cache_key(node) in view.obs.examined:
+        return False
+    with suppress(ReadError):
+        # The request can show a halt that has already ended.
+        pool = view.reader.pool(view.pool.name)
+        return pool is not None and node in faulty_nodes(pool, view.governance.policy)
+    return False
