@@ -143,7 +143,7 @@ class _Move:
         *,
         tests_successor: bool,
     ) -> None:
-        self._state = MoveState(_ANY_TIME, _SUCCESSOR, tests_successor=tests_successor)
+        self._state = MoveState(_ANY_TIME, _SUCCESSOR, scouts=tests_successor)
         self._workloads = [_Workload(each, without) for each in workloads]
         self._now = ZERO
         self._times: dict[str, PodTimes] = {}

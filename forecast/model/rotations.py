@@ -107,7 +107,7 @@ class Rotations:
         model = self._model
         if rotation.move is not None:
             is_canary = rotation.is_canary
-            tests_successor = rotation.move.tests_successor
+            tests_successor = rotation.move.scouts
         else:
             # The lane gets its record of the workloads only when the new node is Ready.
             is_canary = rotation.is_canary or model.canaries.is_canary(node, model.now)

@@ -12,7 +12,7 @@ from hooks.rotation.checks.guards import is_dead, objection_to_drain, successor_
 from hooks.rotation.checks.pre_delete import Objection
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.health.soak import soak_end
-from hooks.rotation.model.durations import SECOND, format_go_duration
+from hooks.rotation.model.durations import SECOND, add_clamped, format_go_duration
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
@@ -110,10 +110,14 @@ class MovingRotation(GovernedRotation):
         if not self._is_canary or not has_scout_arrived(self.move, self.workloads):
             return self.move.recovered or self.now
         # An autoscaler must not prolong the soak. A Pod that is not healthy is awaited if it is missed.
-        later = (self.move.recovered or self.now) + SECOND
+        recovered = self.move.recovered or self.now
         verdicts = (verdict for each in self.workloads for verdict in each.soaking)
-        soaking = (each for each in verdicts if each.is_healthy and not each.pod.is_newer(later))
-        return max(soak_end(soaking, self.safety.canary_soak), self.move.recovered or self.now)
+        soaking = (v for v in verdicts if v.is_healthy and not v.pod.is_newer(recovered + SECOND))
+        end = max(soak_end(soaking, self.safety.canary_soak), recovered)
+        # No relapse restarts the soak of a Pod that was unsteady before, but it may still fail for good.
+        if any(each.record.was_unsteady and each.replacements for each in self.workloads):
+            return max(end, add_clamped(recovered, self.safety.canary_soak))
+        return end
 
     @property
     def is_complete(self) -> bool:

@@ -609,26 +609,21 @@ def _protection(run: Run) -> list[str | None]:
     return [marks.get(names.DO_NOT_DISRUPT), marks.get(names.DO_NOT_DISRUPT_OWNED)]
 
 
-def test_a_closed_node_is_protected_from_consolidation_while_it_runs_a_job() -> None:
+def test_a_closed_node_is_protected_from_consolidation_even_after_its_job() -> None:
     run = started(busy(), BEFORE_THE_WINDOW)
     assert (sync(run, 3), _protection(run)) == (["n0"], ["true", "true"])
     run.cluster.objects[POD]["default/job-n0"]["status"]["phase"] = "Succeeded"
-    assert (sync(run, 3, seconds=30), _protection(run)) == (["n0"], [None, None])
+    assert (sync(run, 3, seconds=30), _protection(run)) == (["n0"], ["true", "true"])
 
 
-def test_a_cached_result_does_not_lift_the_protection() -> None:
+def test_a_closed_node_without_protection_gets_it_once_the_node_can_be_read() -> None:
     world = busy()
     close(world.nodes[0])
     world.pods[0]["status"]["phase"] = "Succeeded"
     run = started(world, BEFORE_THE_WINDOW)
-    sync(run)
-    run.cluster.objects[POD]["default/job-n0"]["status"]["phase"] = "Running"
-    host = run.cluster.objects[NODE]["node-n0"]
-    host["metadata"]["annotations"] |= {
-        names.DO_NOT_DISRUPT: "true",
-        names.DO_NOT_DISRUPT_OWNED: "true",
-    }
-    run.cluster.touch(host)
+    fail(run, "get nodes", Unavailable("down"))
+    assert (sync(run), _protection(run)) == (["n0"], [None, None])
+    run.cluster.fault = lambda _verb, _name: None
     assert (sync(run), _protection(run)) == (["n0"], ["true", "true"])
 
 

@@ -12,7 +12,7 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from hooks.rotation.health.blame import fails_on_old_node_too, works_on_old_node
+from hooks.rotation.health.blame import fails_on_old_node_too
 from hooks.rotation.health.controllers import (
     read_health,
     read_pods,
@@ -170,13 +170,13 @@ def _compared_with_siblings(
         siblings = [judge(pod, now, terms) for pod in read_pods(reader, failure.workload)]
     except ListTooLongError:
         return replace(failure, works_on_old_node=read_health(reader, failure.workload).ready > 0)
-    if not rotation.changes_revision:
-        unmoved = (each for each in siblings if not each.pod.is_newer(rotation.started))
-        return replace(failure, works_on_old_node=any(each.is_healthy for each in unmoved))
     is_old = partial(_is_old_node, reader, rotation)
-    if fails_on_old_node_too(failure.verdict, siblings, is_old, rotation.started):
+    if rotation.changes_revision and fails_on_old_node_too(
+        failure.verdict, siblings, is_old, rotation.started
+    ):
         return None
-    return replace(failure, works_on_old_node=works_on_old_node(failure.verdict, siblings, is_old))
+    unmoved = (each for each in siblings if not each.pod.is_newer(rotation.started))
+    return replace(failure, works_on_old_node=any(each.is_healthy for each in unmoved))
 
 
 def _is_old_node(reader: Reader, rotation: VerificationRecord, name: str) -> bool:

@@ -91,8 +91,8 @@ class MoveState:
     """The name of the successor's Node."""
     workloads: tuple[MovingWorkload, ...] = ()
     """The workloads, beginning with the one that loses the least if its Pod fails on the successor."""
-    tests_successor: bool = False
-    """Whether there is a reason to doubt the successor, so that only a scout that runs there counts."""
+    scouts: bool = False
+    """Whether the successor is in doubt, so that Pods go one at a time until one is healthy there."""
     changes_revision: bool = False
     """Whether the successor differs from the old node in its image, template or node class."""
     has_next_round: bool = False

@@ -40,7 +40,7 @@ def has_scout_arrived(move: MoveState, workloads: Sequence[Progress]) -> bool:
 
 def is_scouting(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether the move must still go one Pod at a time."""
-    if move.tests_successor:
+    if move.scouts:
         return not has_scout_arrived(move, workloads)
     # The scheduler often prefers another node, such as the successor of another lane.
     return not any(each.healthy for each in workloads)
@@ -52,7 +52,7 @@ def is_successor_in_doubt(move: MoveState, workloads: Sequence[Progress]) -> boo
     there = [verdict for verdict in awaited if verdict.pod.node_name == move.successor]
     if has_scout_arrived(move, workloads):
         return any(each.is_failing and each.cause is not Cause.WORKLOAD for each in there)
-    return any(each.is_failing or move.tests_successor for each in there)
+    return any(each.is_failing or move.scouts for each in there)
 
 
 def next_turns(

@@ -31,7 +31,7 @@ def move_started_event(rotation: Rotation, move: MoveState) -> EmitEvent:
         f"The successor {move.successor} is ready. noderotation is moving {pods} off Node"
         f" {rotation.claim.node_name}, and keeps that Node until the new Pods are Ready."
     )
-    if move.tests_successor:
+    if move.scouts:
         note += " One Pod at a time is moved until one is Ready on the successor."
     return attempt_event(rotation.pool, rotation.claim, Reason.MOVE_STARTED, note, rotation.now)
 

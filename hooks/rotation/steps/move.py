@@ -72,7 +72,7 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         started=now.replace(microsecond=0),
         successor=rotation.host_name,
         workloads=workloads,
-        tests_successor=is_untested or bool(has_failed),
+        scouts=is_untested or bool(has_failed),
         changes_revision=changes_revision,
         has_next_round=bool(workloads and pods_of_later_rounds(reader, rotation.claim)),
     )

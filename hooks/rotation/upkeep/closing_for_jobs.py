@@ -79,8 +79,21 @@ def plan_for_jobs(view: View, decision: Decision, closed: list[Node]) -> JobsPla
     if governed is None or jobs is None:
         obstacle = f"{_NOT_FAULTY}, and no valid RotationPolicy that waits for Jobs applies to the NodePool"
     elif not (obstacle := pool_obstacle(governed.situation)):
+        if returning := _taking_pods_back(view, decision, closed):
+            return _keeping(closed, dict.fromkeys(returning, "its Pods may have to come back"))
         return _Review(view, governed.situation, jobs, closed, busy).plan()
     return _keeping(closed, {node.name: obstacle for node in closed})
+
+
+def _taking_pods_back(view: View, decision: Decision, closed: list[Node]) -> list[str]:
+    """Return the names of those closed Nodes whose move has stopped or is going back."""
+    found = []
+    for claim in filter(None, map(view.claim_of, closed)):
+        # The request does not show yet what this sync stores.
+        move = decision.move if decision.move and decision.claim == claim.name else claim.move
+        if isinstance(move, MoveState) and not move.is_advancing:
+            found.append(claim.node_name)
+    return found
 
 
 def _held_up_by_jobs(view: View, decision: Decision) -> list[Claim]:
@@ -160,8 +173,6 @@ class _Review:
         since = closed_since(node)
         if since is None:
             return "its taint, label or annotation was changed"
-        if claim is not None and _takes_pods_back(claim):
-            return "the Pods of its move may have to come back"
         if claim is None or claim.deleting or claim.name in self._lanes:
             # The Node stays closed through its rotation, and until it is gone.
             return ""
@@ -235,7 +246,7 @@ class _Review:
         wanted: list[Claim] = []
         slow: list[tuple[timedelta, str, Claim]] = []
         for claim, check in self._upcoming() if self._lead else self._held_up():
-            if claim.node_name in closed or _takes_pods_back(claim) or not _is_wanted(check):
+            if claim.node_name in closed or claim.has_begun_move or not _is_wanted(check):
                 continue
             if self._age(check) > self._patience and claim.name not in self._lanes:
                 slow.append((self._age(check), claim.name, claim))
@@ -310,10 +321,6 @@ class _Review:
         still_open = [name for name in nodes if name not in closed]
         room = max(self._limit - len(closed), 0)
         return tuple(still_open[:room])
-
-
-def _takes_pods_back(claim: Claim) -> bool:
-    return isinstance(claim.move, MoveState) and not claim.move.is_advancing
 
 
 def _is_wanted(check: ClosingCheck | None) -> bool:

@@ -15,13 +15,16 @@ from hooks.rotation.checks.failing_pods import (
 )
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.model.lane import Lane
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, FailedRotations, Revision, Unrecovered, Workload
+from hooks.rotation.model.verdicts import Cause
 from tests.rotation.health.moved import (
+    NEW,
     NO_REGISTRY,
     STARTED,
     crashed,
@@ -30,7 +33,7 @@ from tests.rotation.health.moved import (
     stuck,
     watching,
 )
-from tests.rotation.health.objects import MINUTE, NOW, reader_of
+from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
 TWO_NODES = watching(rotation(), rotation("second"))
 DB = Workload("shop", "StatefulSet", "db", 1)
@@ -39,7 +42,7 @@ YESTERDAY = rotation(started=NOW - timedelta(days=1))
 
 
 def failures_of(pods: Sequence[Pod], pool: Pool) -> list[FailingPod]:
-    return find_failures(reader_of(*pods), pool, Safety(), NOW)
+    return find_failures(reader_of(*pods, wanted={"db": 3}), pool, Safety(), NOW)
 
 
 def halts(*pods: Pod, pool: Pool = TWO_NODES, threshold: int = 1) -> bool:
@@ -49,9 +52,28 @@ def halts(*pods: Pod, pool: Pool = TWO_NODES, threshold: int = 1) -> bool:
 
 def test_two_workloads_or_one_on_two_nodes_halt() -> None:
     assert halts(crashed("db-0"), stuck("web-0"))
-    assert halts(crashed("db-0"), crashed("db-1", "second"))
+    assert halts(crashed("db-0"), crashed("db-1", "second"), pod("db-2"))
     assert not halts(crashed("db-0"), crashed("db-1"))
     assert not halts(*WITHOUT_REGISTRY)
+
+
+def test_one_workload_that_works_on_no_old_node_halts_nothing() -> None:
+    assert not halts(crashed("db-0"), crashed("db-1", "second"))
+
+
+def test_the_status_of_a_very_large_workload_shows_that_it_works_elsewhere() -> None:
+    pods = (crashed("db-a"), *(pod(f"db-{n}") for n in range(500)))
+    reader = reader_of(*pods, wanted={"db": Controller(app("db"), 501, ready=500)})
+    assert [each.works_on_old_node for each in find_failures(reader, TWO_NODES, Safety(), NOW)] == [
+        True
+    ]
+
+
+@pytest.mark.parametrize("cause", Cause)
+def test_a_return_adds_to_the_evidence(cause: Cause) -> None:
+    returned = Return("other", "other", NOW, failures=(FailedWorkload("web", cause),), revision=NEW)
+    pool = watching(returns=Returns((returned,)))
+    assert halts(crashed("db-0"), pool=pool) is (cause is Cause.REVISION)
 
 
 def test_the_failures_must_come_from_as_many_rotations_as_the_threshold() -> None:

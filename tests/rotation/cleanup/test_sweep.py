@@ -141,6 +141,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "moves-first",
             "move-check",
             "returns",
+            "slow-anywhere",
             "successor-size",
             "verifying",
             "last-verified",

@@ -80,8 +80,16 @@ def test_an_object_that_exists_for_no_node_does_not_count(problem: str, expected
 def test_a_version_that_is_ready_nowhere_and_fails_on_an_old_node_does_not_count(
     version: str, expected: bool
 ) -> None:
-    pods = member(0, "old", ready=True), member(1, "old", version), member(2, "new", version)
+    pods = (
+        member(0, "old", ready=True),
+        member(1, "old", version, created=NOW - 60 * MINUTE),
+        member(2, "new", version),
+    )
     assert is_evidence(*pods) is expected
+
+
+def test_a_workload_whose_moved_pod_fails_on_an_old_node_too_does_not_count() -> None:
+    assert not is_evidence(member(0, "old", ready=True), member(1, "old"), member(2, "new"))
 
 
 @pytest.mark.parametrize("others_run", [True, False])

@@ -86,7 +86,16 @@ def verdict(*pods: Pod, pool: Pool | None = None) -> str:
         (stuck("db-0", "ContainerCreating"), "unexplained"),
         (moved("db-0", ready=False, phase="Failed"), "counts"),
         (moved("db-0", ready=False, phase="Failed", ready_since=NOW - MINUTE), "too early"),
-        (moved("db-0", ready=False, phase="Failed", ready_since=NOW - 61 * MINUTE), "healthy"),
+        (
+            moved(
+                "db-0",
+                ready=False,
+                phase="Failed",
+                created=LAST_WEEK,
+                ready_since=NOW - 61 * MINUTE,
+            ),
+            "healthy",
+        ),
         (moved("db-0", ready=False, phase="Failed", version="2"), "healthy"),
         (moved("db-0", ready=False, deleting=True, ends_by=NOW - 30 * MINUTE), "counts"),
         (moved("db-0", ready=False, deleting=True, ends_by=STARTED), "healthy"),

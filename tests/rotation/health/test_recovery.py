@@ -17,6 +17,7 @@ from hooks.rotation.health.recovery import (
 )
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
+from tests.rotation.health.moved import crashed
 from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
 
 STARTED = NOW - 20 * MINUTE
@@ -101,18 +102,17 @@ def test_a_new_pod_of_a_job_does_not_hide_an_earlier_one_that_is_stuck(
     assert missing_pods(reader_of(running, unready, wanted={"report": 2}), JOB, STARTED) == missing
 
 
-@pytest.mark.parametrize(
-    ("restarts", "ready_for", "counted"),
-    [(1, 1, True), (2, 1, False), (9, 61, True), (10, 600, False), (400, 1, False)],
-)
-def test_a_pod_that_has_been_restarting_is_not_expected_to_recover(
-    restarts: int, ready_for: int, counted: bool
+@pytest.mark.parametrize(("node", "ready"), [("old", 2), ("elsewhere", 1)])
+def test_a_pod_that_keeps_restarting_is_awaited_only_if_it_is_drained(
+    node: str, ready: int
 ) -> None:
-    shaky = pod("db-0", restarts=restarts, ready_since=NOW - ready_for * MINUTE)
-    alone = count_before_drain(reader_of(shaky, wanted={"db": 1}), "old", NOW)
-    assert [each.ready for each in alone] == [1] * counted
-    both = count_before_drain(reader_of(shaky, pod("db-1"), wanted={"db": 2}), "old", NOW)
-    assert [each.ready for each in both] == [1 + counted]
+    reader = reader_of(crashed("db-0", node, restarts=400), pod("db-1"), wanted={"db": 2})
+    assert [each.ready for each in count_before_drain(reader, "old", NOW)] == [ready]
+
+
+def test_a_new_pod_without_a_ready_condition_is_missing() -> None:
+    reader = reader_of(pod("db-0", created=NOW, conditions=()), wanted={"db": 1})
+    assert missing_pods(reader, DB, STARTED) == 1
 
 
 @pytest.mark.parametrize(("minutes", "recorded"), [(5, False), (25, True), (181, False)])

@@ -19,7 +19,8 @@ COMPLETED = '"completed":"2026-11-29T19:59:30Z",'
 RECOVERING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"relapsed":true,"drifted":true,"proven":true,'
     '"outdated":true,"startups":[["Deployment shop/web",600]],"waiting":true,'
-    '"stalled":"Deployment shop/web","versions":"0a1b2c"}'
+    '"stalled":"Deployment shop/web","versions":"0a1b2c",'
+    '"unsteady":["Deployment shop/web"],"slow_anywhere":["Deployment shop/web"]}'
 )
 SOAKING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"recovered":"2026-11-29T20:01:00Z",'

@@ -249,7 +249,7 @@ def test_earlier_restarts_cost_no_pod_its_way_back(days: int) -> None:
 def later_night(days: int, *arrivals: Arrival, image: Arrival) -> Timeline:
     """Return a run in which the image makes the nodes drift some days after the workloads."""
     later = image._replace(after=image.after + days * DAY)
-    drift = with_features(drift={"rotate": True})
+    drift = with_features(rotateDrifted=True)
     return play(replace(drift, arrivals=(*arrivals, later), duration=days * DAY + 6 * HOUR))
 
 
