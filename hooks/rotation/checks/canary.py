@@ -14,7 +14,7 @@ from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_p
 from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.health.verdict import is_unsteady
-from hooks.rotation.health.versions import version_hashes
+from hooks.rotation.health.versions import version_hashes, workload_hash
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -67,13 +67,13 @@ def plan_verification(
         startups=slow_startups(pods),
         drifted=successor is not None and successor.drifted,
         versions=version_hashes(pods),
-        unsteady=_titles(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
-        slow_anywhere=_titles(pod for pod in pods if slow and workload_key(pod) in slow),
+        unsteady=_hashes(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
+        slow_anywhere=_hashes(pod for pod in pods if slow and workload_key(pod) in slow),
     )
 
 
-def _titles(pods: Iterable[Pod]) -> tuple[str, ...]:
-    return tuple(workload.title for workload in workloads_of_pods(pods))
+def _hashes(pods: Iterable[Pod]) -> tuple[str, ...]:
+    return tuple(map(workload_hash, workloads_of_pods(pods)))
 
 
 def running_canary(others: Iterable[Lane]) -> str | None:

@@ -98,8 +98,11 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     blocker = (
         records_are_valid(situation) or not_halted(situation) or move_is_permitted(situation, claim)
     )
+    has_just_returned = claim.state is None and bool(situation.pool.returns.of_claim(claim.name))
     # After a return, the response that ends the rotation may have been lost.
-    if blocker is None and claim.state is None:
+    if blocker is None and has_just_returned:
+        if not situation.policy.move_first:
+            return Reason.MODE_CHANGED
         blocker = node_may_be_tried_again(situation, claim)
     # So may the response that ends a stopped move. The next attempt must wait for the moved Pods.
     if blocker is None and claim.state is None and _verifies_own_attempt(situation.lane):

@@ -19,7 +19,7 @@ from hooks.rotation.health.controllers import (
     workloads_of_pods,
 )
 from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, startup_time
-from hooks.rotation.health.versions import has_same_version
+from hooks.rotation.health.versions import has_same_version, workload_hash
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
@@ -110,8 +110,8 @@ def terms_after_drain(record: VerificationRecord, safety: Safety, workload: Work
     return Terms(
         safety.recovery_timeout,
         startup_allowance(record, workload),
-        was_unsteady=workload.title in record.unsteady,
-        is_slow_anywhere=workload.title in record.slow_anywhere,
+        was_unsteady=workload_hash(workload) in record.unsteady,
+        is_slow_anywhere=workload_hash(workload) in record.slow_anywhere,
         changes_revision=record.changes_revision,
     )
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from hooks.rotation.health.controllers import version_of, workload_of
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.records import VerificationRecord, Workload
 
 _HASH_LENGTH: Final = 6
 """The number of hex digits in a hash. A collision only makes one more Pod count as a moved one."""
@@ -25,6 +25,11 @@ def version_hash(pod: Pod) -> str:
     template = version_of(pod) or sorted(image.reference for image in pod.images)
     text = f"{workload and workload.title} {template}"
     return sha256(text.encode()).hexdigest()[:_HASH_LENGTH]
+
+
+def workload_hash(workload: Workload) -> str:
+    """Return a short hash of the workload, whatever its version."""
+    return sha256(workload.title.encode()).hexdigest()[:_HASH_LENGTH]
 
 
 def version_hashes(pods: Iterable[Pod]) -> str:

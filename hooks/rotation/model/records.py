@@ -92,9 +92,9 @@ class VerificationRecord:
     versions: str = ""
     """The comma-separated versions of the moved workloads. See :mod:`hooks.rotation.health.versions`."""
     unsteady: tuple[str, ...] = ()
-    """The titles of the workloads whose Pods had crashed or relapsed shortly before the rotation."""
+    """The hashes of the workloads whose Pods had crashed or relapsed shortly before the rotation."""
     slow_anywhere: tuple[str, ...] = ()
-    """The titles of the workloads that a NodePool's ``slow-anywhere`` annotation lists."""
+    """The hashes of the workloads that a NodePool's ``slow-anywhere`` annotation lists."""
     hosts: tuple[str, ...] = ()
     """The names of the new Nodes that have received the Pods. Only a :class:`Watch` stores them."""
 

@@ -19,8 +19,7 @@ COMPLETED = '"completed":"2026-11-29T19:59:30Z",'
 RECOVERING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"relapsed":true,"drifted":true,"proven":true,'
     '"outdated":true,"startups":[["Deployment shop/web",600]],"waiting":true,'
-    '"stalled":"Deployment shop/web","versions":"0a1b2c",'
-    '"unsteady":["Deployment shop/web"],"slow_anywhere":["Deployment shop/web"]}'
+    '"stalled":"Deployment shop/web","versions":"0a1b2c"}'
 )
 SOAKING = (
     f'{START}{WORKLOADS}{NODES}"canary":true,{COMPLETED}"recovered":"2026-11-29T20:01:00Z",'
@@ -28,6 +27,7 @@ SOAKING = (
     '"startups":[["Deployment shop/web",600]],"stalled":"Deployment shop/web","versions":"0a1b2c"}'
 )
 VERIFIED = f'{START}{NODES}{COMPLETED}"drifted":true,"outdated":true}}'
+EXCUSED = f'{START}"unsteady":["0a1b2c"],"slow_anywhere":["3d4e5f"]}}'
 VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"drifted":true,"proven":false,"outdated":true}}'
 
 
@@ -43,6 +43,7 @@ def parsed(text: str) -> VerificationRecord:
         pytest.param(RECOVERING, Recovering, id="recovering"),
         pytest.param(SOAKING, Soaking, id="soaking"),
         pytest.param(VERIFIED, Verified, id="verified"),
+        pytest.param(EXCUSED, Verified, id="with the past of its workloads"),
         pytest.param(VERIFIED_CANARY, Verified, id="verified canary"),
     ],
 )
@@ -54,7 +55,7 @@ def test_a_phase_is_stored_as_it_was_read(text: str, kind: type) -> None:
 
 def test_each_field_of_the_record_belongs_to_a_phase() -> None:
     """A new field must be added to the records above, and so to the phases that keep it."""
-    of_phases = {*json.loads(RECOVERING), *json.loads(SOAKING)}
+    of_phases = {*json.loads(RECOVERING), *json.loads(SOAKING), *json.loads(EXCUSED)}
     # Only the watch stores `hosts`.
     assert of_phases == {each.name for each in fields(VerificationRecord)} - {"hosts"}
 
