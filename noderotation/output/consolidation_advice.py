@@ -13,23 +13,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from forecast.consolidation_pause import can_pause, consolidation_pause
 from forecast.inputs import Inputs
-from forecast.nodepool_budgets import (
-    MAX_BUDGETS,
-    Disruption,
-    budget_for,
-    parse_disruption,
-    pauses_of,
-)
+from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.consolidation import (
-    ALWAYS,
-    missing_pauses,
-    paused_time,
-    time_after_window,
-)
+from hooks.rotation.policy.consolidation import ALWAYS
 from hooks.rotation.policy.governance import resolve_governance
 from noderotation.output.compact_yaml import yaml_line
 
@@ -90,8 +80,7 @@ def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:
     advice: list[Advice] = []
     for pool, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
         policy = resolve_governance(inputs.policies, pool.labels).policy
-        # Karpenter does not consolidate a static NodePool, and nobody can edit a built-in one.
-        if policy is not None and disruption.consolidates and not pool.static and not pool.built_in:
+        if policy is not None and can_pause(pool):
             advice += _advise(policy, pool, disruption, now)
     return advice
 
@@ -99,25 +88,23 @@ def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:
 def _advise(
     policy: Policy, pool: Pool | None, disruption: Disruption, now: datetime
 ) -> Iterator[Advice]:
-    after = time_after_window(policy, None if pool is None else pool.termination_grace_period)
-    room = MAX_BUDGETS - len(disruption.budgets)
-    existing = tuple(pauses_of(disruption.budgets))
-    pauses = missing_pauses(policy.windows, after, existing, now, limit=room)
-    if not pauses:
+    grace = None if pool is None else pool.termination_grace_period
+    pause = consolidation_pause(policy, grace, disruption, now)
+    if pause is None:
         return
     name = None if pool is None else pool.name
     risk = (
         "Karpenter may consolidate one node while noderotation drains another, so Pods on both "
         "nodes could be evicted at once."
     )
-    if room < 1:
+    if not pause.fits:
         full = (
             f"A NodePool can have only {MAX_BUDGETS} disruption budgets, so none can be added to "
             "pause consolidation. Remove a budget, and run the check again."
         )
         yield Advice(policy.name, name, (risk, full), ())
         return
-    if pauses == (ALWAYS,):
+    if pause.missing == (ALWAYS,):
         effect = (
             "A rotation can run at any time, so the last budget below pauses consolidation "
             "permanently."
@@ -129,10 +116,10 @@ def _advise(
     else:
         effect = (
             "The disruption budgets below pause consolidation during each maintenance window and for "
-            f"{format_human_duration(after)} afterwards, so that a rotation "
+            f"{format_human_duration(pause.after_window)} afterwards, so that a rotation "
             "that starts late in the window can finish."
         )
-        weekly = format_human_duration(paused_time((*existing, *pauses)))
+        weekly = format_human_duration(pause.weekly)
         cost = (
             f"With these budgets, consolidation is paused for {weekly} a week, but empty nodes "
             "are still removed. "
@@ -147,9 +134,9 @@ def _advise(
             "includes the NodePool's existing budgets."
         )
     )
-    budgets = (*disruption.budgets, *map(budget_for, pauses))
+    budgets = (*disruption.budgets, *pause.budgets)
     outdated = (
         "If you have changed the maintenance windows, remove the budgets that you added for the old windows.",
     )
-    sentences = (risk, effect, cost, replaces, *(outdated if existing else ()))
+    sentences = (risk, effect, cost, replaces, *(outdated if pause.existing else ()))
     yield Advice(policy.name, name, sentences, budgets)

@@ -14,9 +14,6 @@ from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from hooks.rotation.model.parsed import ParsedDuration
-from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.schedule import expected_drain_time, max_rotation_time
 from hooks.rotation.policy.windows import HORIZON, Windows, occurrences
 
 _MINUTE: Final = timedelta(minutes=1)
@@ -46,17 +43,6 @@ class _Span(NamedTuple):
 
     start: int
     length: int
-
-
-def time_after_window(policy: Policy, grace: ParsedDuration) -> timedelta:
-    """Return for how long after a window has closed its last rotation usually runs or is verified.
-
-    ``grace`` is the NodePool's ``terminationGracePeriod``. Only a blocked drain lasts that long, and it
-    evicts next to nothing in that time, so the usual drain time counts instead.
-    """
-    safety = policy.safety
-    drain = expected_drain_time(policy, grace)
-    return max_rotation_time(policy, drain) + safety.recovery_timeout + safety.canary_soak
 
 
 def missing_pauses(

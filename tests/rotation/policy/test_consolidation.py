@@ -6,15 +6,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from hooks.rotation.model.policy import Policy, Window
-from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.consolidation import (
     ALWAYS,
     Pause,
     missing_pauses,
     paused_time,
     pauses_between,
-    time_after_window,
 )
 
 NOW = datetime(2026, 11, 29, 22, tzinfo=UTC)
@@ -35,11 +33,6 @@ def missing(
     *windows: Window, existing: tuple[Pause, ...] = (), after: timedelta = HOUR, limit: int = 49
 ) -> tuple[Pause, ...]:
     return missing_pauses(windows, after, existing, NOW, limit=limit)
-
-
-def test_the_time_after_a_window_includes_the_surge_a_usual_drain_and_the_verification() -> None:
-    after = time_after_window(Policy("p", Selector(), ()), timedelta(hours=24))
-    assert after == timedelta(minutes=15 + 10 + 2 + 15 + 5)
 
 
 def test_windows_of_the_same_length_share_one_pause() -> None:
