@@ -1,6 +1,7 @@
 """Define the recommended set-up, which the guides describe and ``noderotation suggest`` starts from.
 
 The defaults of a RotationPolicy differ from it, because they must not change under existing policies.
+The set-up also pauses consolidation around the windows, which :mod:`forecast.consolidation_pause` computes.
 """
 
 from __future__ import annotations

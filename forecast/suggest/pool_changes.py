@@ -13,6 +13,7 @@ from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for, without_drift_block
+from forecast.suggest.budgets import Budgets
 from forecast.suggest.needs import GIB, Needs, Request, disruption_of
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
@@ -23,6 +24,9 @@ from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.consolidation import ALWAYS, pauses_between
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
 
+BLOCK_DRIFT: Final = "Block Karpenter's drift, also in Git if the NodePools are there"
+PAUSE: Final = "Pause consolidation around the windows, also in Git if the NodePools are there"
+BLOCK_AND_PAUSE: Final = "Block Karpenter's drift and pause consolidation, also in Git"
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
 _RETIRED: Final = "retired"
 """An annotation for the template. Its only purpose is to drift the nodes."""
@@ -38,7 +42,7 @@ class PoolChange:
     """The change as a JSON merge patch."""
     pools: tuple[str, ...] = ()
     required: bool = True
-    """Whether the forecast assumes the change."""
+    """Whether the suggested policies rely on the change."""
     drifts: bool = False
     """Whether the change alters the template, so that the existing nodes become Drifted."""
     label: str = ""
@@ -60,7 +64,11 @@ class PoolChange:
 
 
 def pool_changes(
-    needs: Sequence[Needs], changed: Fleet, request: Request, now: datetime
+    needs: Sequence[Needs],
+    changed: Fleet,
+    budgets: Mapping[str, Budgets],
+    request: Request,
+    now: datetime,
 ) -> list[PoolChange]:
     """Return the changes that turn each NodePool into its counterpart in ``changed``, and optional ones.
 
@@ -68,7 +76,7 @@ def pool_changes(
     changed template could otherwise let Karpenter replace nodes at once.
     """
     kinds = (
-        _block_drift,
+        partial(_add_budgets, budgets=budgets),
         _raise_limits,
         _label,
         _limit_drains,
@@ -76,21 +84,23 @@ def pool_changes(
     )
     changes: list[PoolChange] = []
     for kind in kinds:
-        alike: defaultdict[str, list[tuple[PoolChange, str]]] = defaultdict(list)
+        alike: defaultdict[tuple[str, str], list[tuple[PoolChange, str]]] = defaultdict(list)
         for each in needs:
             if not each.is_skipped and (change := kind(each, changed)):
-                alike[change.command].append((change, each.pool.name))
+                alike[change.purpose, change.command].append((change, each.pool.name))
         changes += (replace(same[0][0], pools=tuple(n for _, n in same)) for same in alike.values())
     return changes
 
 
-def _block_drift(needs: Needs, changed: Fleet) -> PoolChange | None:
-    if not needs.takes_over_drift:
+def _add_budgets(needs: Needs, _: Fleet, *, budgets: Mapping[str, Budgets]) -> PoolChange | None:
+    own = budgets[needs.pool.name]
+    if not (needs.takes_over_drift or own.adds_pause):
         return None
-    # A merge patch replaces the whole list.
-    budgets = list(disruption_of(changed, needs.pool.name).budgets)
-    purpose = "Block Karpenter's drift, also in Git if the NodePools are there"
-    return PoolChange(purpose, {"spec": {"disruption": {"budgets": budgets}}})
+    # A merge patch replaces the whole list, so one patch has all budgets.
+    patch = {"spec": {"disruption": {"budgets": list(own.disruption.budgets)}}}
+    if not own.adds_pause:
+        return PoolChange(BLOCK_DRIFT, patch)
+    return PoolChange(BLOCK_AND_PAUSE if needs.takes_over_drift else PAUSE, patch)
 
 
 def _raise_limits(needs: Needs, changed: Fleet) -> PoolChange | None:

@@ -8,7 +8,7 @@ from itertools import groupby
 from typing import Final, Literal
 
 from forecast.recommended import CHART_VALUES
-from forecast.suggest.pool_changes import PoolChange
+from forecast.suggest.pool_changes import BLOCK_AND_PAUSE, BLOCK_DRIFT, PAUSE, PoolChange
 
 POLICY_FILE: Final = "policies.yaml"
 
@@ -21,7 +21,7 @@ class Step:
     message: str
     commands: Sequence[str] = ()
     required: bool = True
-    """Whether the forecast assumes the step."""
+    """Whether the suggested policies rely on the step."""
     helm_values: Mapping[str, object] = field(default_factory=dict)
 
 
@@ -43,8 +43,15 @@ def steps_of(changes: Sequence[PoolChange], *, installs: bool, applies: bool) ->
 
 def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
     steps = []
-    for purpose, group in groupby(changes, lambda change: change.purpose):
+    for topic, group in groupby(changes, _topic):
         alike = list(group)
+        purposes = {change.purpose for change in alike}
+        message = alike[0].purpose if len(purposes) == 1 else topic
         commands = [change.command for change in alike]
-        steps.append(Step("changeNodePools", purpose, commands, alike[0].required))
+        steps.append(Step("changeNodePools", message, commands, alike[0].required))
     return steps
+
+
+def _topic(change: PoolChange) -> str:
+    # One step adds all disruption budgets, even if some NodePools need only one kind.
+    return BLOCK_AND_PAUSE if change.purpose in {BLOCK_DRIFT, PAUSE} else change.purpose

@@ -15,8 +15,8 @@ from forecast.model.replicas import replicas_of
 from forecast.model.scaled_budgets import scaled_budgets
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING
-from forecast.recommended import DRIFT_BUDGET
 from forecast.snapshot import Snapshot
+from forecast.suggest.budgets import Budgets, budget_notes, budgets_of
 from forecast.suggest.comparison import (
     PoolForecast,
     compare_with_today,
@@ -25,7 +25,7 @@ from forecast.suggest.comparison import (
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
-from forecast.suggest.needs import Needs, Request, disruption_of, needs_of
+from forecast.suggest.needs import Needs, Request, needs_of
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
@@ -119,7 +119,8 @@ def suggest(
         progress("Testing the policies")
         drafts = draft_policies(needs, fleet.policies, now)
         drafts = [d for d in drafts if not all(each.is_skipped for each in d.members)]
-        applied = _applied(base, needs, drafts)
+        budgets = {each.pool.name: budgets_of(each, fleet, now) for each in needs}
+        applied = _applied(base, needs, drafts, budgets)
         after = today
         if any(each.is_changed for each in needs):
             after = forecast_pools(applied.as_if_active().fleet, now, request, tuned.existing_nodes)
@@ -136,7 +137,7 @@ def suggest(
     spans = {name: each.span for name, each in after.items() if request.includes(name)}
     common = min(spans.values(), default=SHORTEST_SPAN)
     alone = build_alone(active, now, replace(request.assumed, span=common))
-    changes = pool_changes(needs, applied.fleet, request, now)
+    changes = pool_changes(needs, applied.fleet, budgets, request, now)
     applies = any(draft.policy != draft.replaced for draft in drafts)
     return Suggestion(
         now,
@@ -153,6 +154,7 @@ def suggest(
         [
             *_policy_notes(drafts, suspended=fleet.suspended),
             *_pool_notes(needs, request),
+            *budget_notes(budgets),
             *_autoscaler_notes(applied.fleet),
             *(
                 note.text
@@ -172,16 +174,18 @@ def suggest(
     )
 
 
-def _applied(cluster: Snapshot, needs: Sequence[Needs], drafts: Sequence[Draft]) -> Snapshot:
+def _applied(
+    cluster: Snapshot,
+    needs: Sequence[Needs],
+    drafts: Sequence[Draft],
+    budgets: Mapping[str, Budgets],
+) -> Snapshot:
     """Return the cluster after the required changes to NodePools, and ``kubectl apply`` of the policies."""
     printed = {draft.policy.name: draft.policy for draft in drafts}
     by_name = {policy.name: policy for policy in cluster.fleet.policies} | printed
     policies = tuple(by_name[name] for name in sorted(by_name))
     pools = {pool.name: pool for pool in changed_pools(needs, drafts)}
-    disruptions = {name: disruption_of(cluster.fleet, name) for name in pools}
-    for name in (each.pool.name for each in needs if each.takes_over_drift):
-        budgets = (*disruptions[name].budgets, dict(DRIFT_BUDGET))
-        disruptions[name] = replace(disruptions[name], budgets=budgets)
+    disruptions = {name: budgets[name].disruption for name in pools}
     inputs = replace(
         cluster.inputs,
         policies=policies,

@@ -350,7 +350,7 @@ def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
     done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
     commands = (line for line in done.stderr.splitlines() if "kubectl" in line)
-    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [8, 6, 4]
+    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [7, 7, 6, 4]
 
 
 def test_every_setting_survives_the_way_through_yaml() -> None:

@@ -152,7 +152,8 @@ def test_drift_stays_with_karpenter_if_it_already_follows_the_windows() -> None:
 
 
 def test_drifted_nodes_that_a_budget_blocks_are_rotated() -> None:
-    world = [pool(disruption={"budgets": [HOLD]}), drifted(node("a", "300h"))]
+    disruption = {"consolidationPolicy": "WhenEmpty", "budgets": [HOLD]}
+    world = [pool(disruption=disruption), drifted(node("a", "300h"))]
     after, said = follow(world)
     assert (after[:2], specs(after)["suggested"]["rotateDrifted"]) == (world, True)
     assert "1 Drifted node of NodePool api within 1 day." in said
