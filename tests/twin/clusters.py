@@ -77,6 +77,8 @@ class Cluster:
     """The fields of the policy's ``spec`` that do not have their default."""
     graceful_drain: bool = False
     protect_last_replica: bool = False
+    pauses_consolidation: bool = False
+    """Whether the NodePools pause consolidation around the windows in the run with noderotation."""
     reserve: timedelta = timedelta(0)
     """By how much ``expireAfter`` exceeds ``lifetime`` in the run with noderotation."""
     seed: int = 0

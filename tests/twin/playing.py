@@ -12,9 +12,13 @@ from urllib.parse import urlsplit
 
 from typing_extensions import override
 
+from forecast.consolidation_pause import consolidation_pause
+from forecast.nodepool_budgets import parse_disruption
 from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
 from hooks.names import STATE
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.policy import Policy
 from simulator.cluster.controller import Pace
 from simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from simulator.cluster.objects import annotations_of
@@ -188,9 +192,18 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
         "consolidateAfter": cluster.consolidate_after,
         "budgets": [*drift_budgets, {"nodes": "10%"}],
     }
+    if setup is Setup.NODEROTATION and cluster.pauses_consolidation:
+        pool["spec"]["disruption"]["budgets"] += _pause_budgets(cluster, pool)
     machines = node_class(name)
     machines["spec"]["image"] = "first"
     return machines, pool
+
+
+def _pause_budgets(cluster: Cluster, pool: Object) -> Sequence[Object]:
+    policy = parse_policy(_policy(cluster))
+    assert isinstance(policy, Policy)
+    pause = consolidation_pause(policy, cluster.grace, parse_disruption(pool), MONDAY)
+    return () if pause is None else pause.budgets
 
 
 def _policy(cluster: Cluster) -> Object:

@@ -28,6 +28,7 @@ from tests.twin.measures import BY_DAY, BY_HAND, EXPIRED, OUTAGE, REPLACED, outa
 from tests.twin.playing import play
 from tests.twin.situations import app, counts, singles
 from tests.twin.timeline import Timeline, pool_of
+from tests.twin.variants import Variant
 
 BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
 
@@ -100,6 +101,26 @@ def test_a_loop_of_consolidations_ends_after_three_attempts() -> None:
     run = play(Cluster(arrivals, duration=DAY).with_default_consolidation(), Setup.ALONE)
     # The loop alternates between two arrangements of the Pods.
     assert [drain.disruption for drain in run.drains] == ["Underutilized"] * 2 * 3
+
+
+@pytest.mark.parametrize(
+    ("setup", "pauses", "expected"),
+    [
+        (Setup.NODEROTATION, True, [("0 1 * * wed,sat", "5h20m")]),
+        (Setup.NODEROTATION, False, []),
+        (Setup.ALONE, True, []),
+        (Setup.TUNED, True, []),
+    ],
+)
+def test_only_the_run_with_noderotation_pauses_consolidation(
+    setup: Setup, pauses: bool, expected: list[tuple[str, str]]
+) -> None:
+    cluster = Variant(recommended=True).applied_to(Cluster(singles(1), duration=DAY))
+    cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
+    (life,) = play(cluster, setup).lives("NodePool")
+    budgets = life[0].obj["spec"]["disruption"]["budgets"]
+    found = [each for each in budgets if each.get("reasons") == ["Underutilized"]]
+    assert [(each["schedule"], each["duration"]) for each in found] == expected
 
 
 def test_the_groups_have_what_the_docs_say() -> None:

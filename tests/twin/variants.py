@@ -37,6 +37,7 @@ class Variant:
                 features=RECOMMENDED_SPEC,
                 graceful_drain=CHART_VALUES["drain.enabled"],
                 protect_last_replica=CHART_VALUES["drain.protectLastReplica"],
+                pauses_consolidation=True,
             )
         if self.move_first:
             features = cluster.features | {"strategy": "MoveFirst"}
