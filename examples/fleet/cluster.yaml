@@ -9,7 +9,11 @@ items:
     kind: NodePool
     metadata: {name: shop, labels: {workload: shop}}
     spec:
-      disruption: {budgets: [{nodes: 10%}, {nodes: "0", reasons: [Drifted]}]}
+      disruption:
+        budgets:
+          - {nodes: 10%}
+          - {nodes: "0", reasons: [Drifted]}
+          - {nodes: "0", reasons: [Underutilized], schedule: "0 23 * * *", duration: 7h20m}
       template:
         spec:
           expireAfter: 480h

@@ -14,7 +14,7 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import changed_settings
 from tests.docs.pages import ROOT
-from tests.forecast.dumps import node, policy, pool
+from tests.forecast.dumps import Object, node, policy, pool, run
 from tests.forecast.test_suggest import suggested
 from tests.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
@@ -27,6 +27,12 @@ VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
 
 def values_in(commands: str) -> dict[str, str]:
     return {key: text for key, text in re.findall(r"([\w.]+)=(\w+)", commands) if key in VALUES}
+
+
+def advised_budgets(*objects: Object) -> dict[str, list[Object]]:
+    """Return the budgets that ``check`` prints for each NodePool that lacks the pause of consolidation."""
+    advice = json.loads(run("check -o json", *objects).stdout)["consolidationBudgets"]
+    return {each["nodePool"]: each["budgets"] for each in advice}
 
 
 def test_the_definition_survives_the_way_through_a_manifest() -> None:
@@ -43,6 +49,9 @@ def test_get_started_has_it() -> None:
     assert settings_of(manifest["spec"]) == RECOMMENDED_SPEC
     assert values_in(install) == VALUES
     assert json.dumps(DRIFT_BUDGET) in block_drift
+    (pause_consolidation,) = blocks(START, "sh", "Pause consolidation")
+    _, pause = advised_budgets(manifest, pool())["api"]
+    assert [each["value"] for each in json.loads(pause_consolidation.split("'")[1])] == [pause]
 
 
 def test_the_production_guide_ends_with_it() -> None:
@@ -65,13 +74,18 @@ def test_the_helm_and_gitops_examples_have_it() -> None:
 def test_the_example_cluster_has_it() -> None:
     shop, _ = yaml.safe_load_all(Path(ROOT, "examples", "fleet", "policies.yaml").read_text())
     assert settings_of(shop["spec"]) == RECOMMENDED_SPEC
+    cluster = yaml.safe_load(Path(ROOT, "examples", "fleet", "cluster.yaml").read_text())
+    assert advised_budgets(shop, cluster) == {}
 
 
 def test_suggest_starts_from_it() -> None:
     result = suggested(pool(), node("a", "200h"))
-    block_drift, install, _ = result["steps"]
+    add_budgets, install, _ = result["steps"]
     assert [settings_of(each["spec"]) for each in result["policies"]] == [RECOMMENDED_SPEC]
-    assert json.dumps(DRIFT_BUDGET, separators=(",", ":")) in block_drift["commands"][0]
+    default, pause = advised_budgets(*result["policies"], pool())["api"]
+    budgets = json.dumps([default, DRIFT_BUDGET, pause], separators=(",", ":"))
+    assert budgets in add_budgets["commands"][0]
+    assert add_budgets["required"]
     assert values_in(install["message"]) == VALUES
 
 
@@ -81,5 +95,6 @@ def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     assert group_of(seed) is group
     assert cluster.features == RECOMMENDED_SPEC
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
+    assert cluster.pauses_consolidation
     measurements = (ROOT / "docs" / "measurements.md").read_text()
     assert "getting-started.md#the-recommended-set-up" in measurements

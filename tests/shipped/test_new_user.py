@@ -67,12 +67,16 @@ class Trial:
         return bool(quota.get("status", {}).get("hard"))
 
     def configure(self) -> None:
-        """Follow Get started, and verify the disruption budget."""
+        """Follow Get started, and verify the disruption budgets."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
         self.user.follow(START, "Block Karpenter's drift")
         self.user.follow(START, "Write a policy")
         assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, DRIFT_BUDGET]
+        self.user.follow(START, "Pause consolidation")
+        assert self.world.pool()["spec"]["disruption"]["budgets"][-1]["reasons"] == [
+            "Underutilized"
+        ]
 
     def begin(self) -> str:
         """Start a rotation that waits for its successor; returns its NodeClaim."""
