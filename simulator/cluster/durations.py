@@ -7,6 +7,7 @@ Owns parsing and the canonical text; a decoded controller goes to the hooks with
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 from typing import Final
 
 _UNITS: Final = {
@@ -38,6 +39,11 @@ def nanoseconds(text: str) -> int:
         total += int(whole or "0") * _UNITS[unit]
         total += int(fraction or "0") * _UNITS[unit] // 10 ** len(fraction)
     return -total if text.startswith("-") else total
+
+
+def timedelta_of(text: str) -> timedelta:
+    """Return a Go duration in whole microseconds; raise ValueError for other text."""
+    return timedelta(microseconds=nanoseconds(text) // 1000)
 
 
 def canonical(duration: int) -> str:

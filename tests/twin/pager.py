@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from simulator.cluster.durations import nanoseconds
+from simulator.cluster.durations import timedelta_of
 from tests.monitoring_files import ALERTS
 from tests.twin.timeline import Page
 
@@ -71,7 +71,7 @@ class Pager:
             self._firing.pop(alert).resolved = now
         moments = [now + timedelta(seconds=left + 1) for _, left in _time_to_spare(scrape)]
         for alert, details in true.items():
-            fires = self._true_since[alert] + _pending_time(alert.name)
+            fires = self._true_since[alert] + timedelta_of(ALERTS[alert.name].get("for", "0s"))
             moments.append(fires)
             if fires <= now and alert not in self._firing:
                 text = f"{ALERTS[alert.name]['annotations']['description']} {details}"
@@ -79,10 +79,6 @@ class Pager:
                 self.pages.append(self._firing[alert])
                 self._notify()
         self.due = min((moment for moment in moments if moment > now), default=None)
-
-
-def _pending_time(alert: str) -> timedelta:
-    return timedelta(microseconds=nanoseconds(ALERTS[alert].get("for", "0s")) / 1000)
 
 
 def _true_alerts(scrape: _Scrape) -> Iterator[tuple[_Alert, str]]:

@@ -32,7 +32,7 @@ from simulator.cluster.controllers.podstatus import (
     running,
     succeeded,
 )
-from simulator.cluster.durations import nanoseconds
+from simulator.cluster.durations import timedelta_of
 from simulator.cluster.objects import (
     annotations_of,
     is_terminating,
@@ -132,16 +132,16 @@ class Kubelets(LevelTriggeredController):
         annotations = annotations_of(pod)
         if stage == "stop":
             after = annotations.get(STOP_AFTER)
-            return self._varied(self._pace.pod_stop) if after is None else _duration(after)
+            return self._varied(self._pace.pod_stop) if after is None else timedelta_of(after)
         if stage == "finish":
-            return _duration(annotations[RUN_FOR])
+            return timedelta_of(annotations[RUN_FOR])
         if stage == "ready":
             after = _ready_after(pod, node) or "0s"
-            return None if after == _NEVER else _duration(after)
+            return None if after == _NEVER else timedelta_of(after)
         if stage in {"crash", "restart"}:
             return _crash_loop_span(pod, node, stage)
         pulls = self._images.count_absent(pod, node) if stage == "run" else 0
-        pulling = pulls * _duration(annotations_of(node).get(PULL_TIME, "0s"))
+        pulling = pulls * timedelta_of(annotations_of(node).get(PULL_TIME, "0s"))
         return self._varied(self._pace.pod_start) / 2 + pulling
 
     def _varied(self, span: timedelta) -> timedelta:
@@ -190,7 +190,7 @@ def rejected_containers(pod: Obj, node: Obj) -> list[str]:
 def _crash_loop_span(pod: Obj, node: Obj, stage: str) -> timedelta:
     """Return the time until the next crash, or the back-off, which doubles with each restart."""
     if stage == "crash":
-        return _duration(annotations_of(node)[OOM_AFTER])
+        return timedelta_of(annotations_of(node)[OOM_AFTER])
     doublings = min(restarts_of(pod), 5)
     return min(_FIRST_BACK_OFF * (1 << doublings), _LONGEST_BACK_OFF)
 
@@ -225,7 +225,3 @@ def _end_of_ready_pod(pod: Obj, node: Obj) -> str | None:
     if OOM_AFTER in annotations_of(node) and _is_of_workload(pod):
         return "crash"
     return None
-
-
-def _duration(text: str) -> timedelta:
-    return timedelta(microseconds=nanoseconds(text) / 1000)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
-from simulator.cluster.durations import canonical, nanoseconds
+from simulator.cluster.durations import canonical, nanoseconds, timedelta_of
 from simulator.cluster.objects import metadata_of
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def span_of(text: str | None) -> timedelta | None:
     """Return a Go duration; None when there is none, or when it says Never."""
     if text is None or text == NEVER:
         return None
-    return timedelta(microseconds=nanoseconds(text) // 1000)
+    return timedelta_of(text)
 
 
 def canonical_span(text: str) -> str:
