@@ -6,7 +6,7 @@ Nodes and their Pods again.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from threading import Lock
 from typing import Final, NamedTuple
@@ -48,3 +48,9 @@ class ExaminedCache:
                 key: entry for key, entry in self._entries.items() if now < entry.read_at + MAX_AGE
             }
             self._entries |= {key: _Entry(result, now) for key, result in examined.items()}
+
+    def forget(self, keys: Iterable[str]) -> None:
+        """Drop the results with these keys, so that the next sync reads their Nodes again."""
+        with self._lock:
+            for key in keys:
+                self._entries.pop(key, None)

@@ -29,7 +29,7 @@ from hooks.rotation.model.decision import Decision
 from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import RefusedWrite
+from hooks.rotation.model.writes import CloseNode, RefusedWrite
 from hooks.rotation.reports.expiries import expiry_events
 from hooks.rotation.reports.gauges import combine_lane_gauges
 from hooks.rotation.state.annotations import merge_lane_changes
@@ -144,6 +144,9 @@ class NodePoolSync:
         )
         decision = self.decide_and_apply(obs, api, request_id, shared, run_queries)
         self.examined.remember(decision.examined, obs.now)
+        # A closed Node is polled more often, so the result from before the write is out of date.
+        closed = {write.node for write in decision.writes if isinstance(write, CloseNode)}
+        self.examined.forget(claim.uid for claim in obs.claims if claim.node_name in closed)
         if placeholder_of(obs) is not None or decision.placeholder is None:
             self.placeholder_not_missing_at.put(lane_key, obs.now)
         return decision
