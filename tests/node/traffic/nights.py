@@ -33,7 +33,7 @@ from tests.support.waiting import wait_until
 CELLS = [
     pytest.param(arm, situation, id=cell_name(arm, situation))
     # MoveFirst comes first, because only its losses fail the run.
-    for arm in reversed(Arm)
+    for arm in (Arm.MOVEFIRST, Arm.DRIFT, Arm.EXPIRY, Arm.SURGE)
     for situation in Situation
     # Karpenter has no command that stops a drain.
     if arm.is_noderotation or situation is not Situation.PAUSE
