@@ -1,9 +1,9 @@
-"""The rules of the verdict that apply only with ``deregistrationDelay`` or ``protectLastReplica``."""
+"""The rules of the verdict that concern load balancers and ``protectLastReplica``."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from simulator.cluster.controllers.conditions import is_true
 from simulator.cluster.objects import Obj, labels_of, name_of, namespace_of, uid_of
@@ -17,6 +17,12 @@ _TIMEOUT = 10 * MINUTE
 
 def _is_taken_out(node: Obj | None) -> bool:
     return node is not None and labels_of(node).get(_EXCLUDED) == "noderotation"
+
+
+def _is_being_emptied(run: Timeline, node: str, at: datetime) -> bool:
+    """Return whether a move of the Node's Pods, or the Node's drain, is in progress."""
+    is_moving = any(move.node == node and move.at < at <= move.end for move in run.moves)
+    return is_moving or any(drain.node == node and drain.at <= at for drain in run.drains)
 
 
 def load_balancer_faults(run: Timeline) -> Iterator[str]:
@@ -33,7 +39,8 @@ def load_balancer_faults(run: Timeline) -> Iterator[str]:
             yield f"{drain} neither waited for its load balancers nor had a Warning"
     for name, life in nodes.items():
         for change in (change for change in life if _is_taken_out(change.obj)):
-            if not delay or "noderotation.io/surge-for" not in labels_of(change.obj):
+            has_reason = bool(delay) or _is_being_emptied(run, name, change.at)
+            if not has_reason or "noderotation.io/surge-for" not in labels_of(change.obj):
                 yield f"Node {name} was out of its load balancers outside a wait"
             for service in run.before("Service", change.at):
                 # The simulation takes no time, so the Pod change that caused this one has the same time.

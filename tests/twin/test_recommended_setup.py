@@ -14,6 +14,7 @@ from math import isinf
 
 import pytest
 
+from simulator.cluster.controllers.kubelets import STOP_AFTER
 from simulator.cluster.objects import name_of, namespace_of
 from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.twin import catalogue, incidents, ordinary
@@ -66,30 +67,24 @@ NEIGHBOURS = cluster_of(
 """Two nodes that are 77 % and 69 % full. The registry fails while the first is rotated on Thursday."""
 
 
-@KnownFailure(
-    "Karpenter consolidates a healthy node into the half-empty successor.",
-    "neighbour: Karpenter consolidated NodeClaim .* into a successor, which took 2700m-0 down",
-).xfail
-def test_a_healthy_neighbour_stays_while_the_moved_pods_cannot_pull_their_images() -> None:
-    run = play(NEIGHBOURS)
+@pytest.mark.parametrize("pauses", [True, False], ids=["with the pause", "without"])
+def test_a_healthy_neighbour_stays_while_the_moved_pods_cannot_pull_their_images(
+    pauses: bool,
+) -> None:
+    run = play(replace(NEIGHBOURS, pauses_consolidation=pauses))
     assert run.moves[0].returned
     assert_no_problems(breaches(run, run))
     assert measure(run)[OUTAGE] == 0
 
 
-def test_the_neighbour_stays_if_consolidation_is_paused_around_the_windows() -> None:
-    def pause_consolidation(it: App) -> None:
-        pause = {
-            "nodes": "0",
-            "reasons": ["Underutilized"],
-            "schedule": "0 1 * * *",
-            "duration": "5h",
-        }
-        budgets = [*it.api.get("NodePool", it.pool)["spec"]["disruption"]["budgets"], pause]
-        it.api.patch("NodePool", it.pool, {"spec": {"disruption": {"budgets": budgets}}})
+def test_the_neighbour_stays_with_a_bad_image_and_a_scout_that_is_slow_to_stop() -> None:
+    def slow_to_stop(it: App) -> None:
+        template = it.template("600m", {STOP_AFTER: "45s"}, terminationGracePeriodSeconds=60)
+        it.deploy(5, template, "StatefulSet")
 
-    run = play(replace(NEIGHBOURS, arrivals=[*NEIGHBOURS.arrivals, app(pause_consolidation)]))
-    assert run.moves[0].returned
+    image = app(incidents.bad_image, DAY, repair=NEVER)
+    run = play(cluster_of(app(slow_to_stop), *singles(1, cpu="2700m"), image, until=DAY + 9 * HOUR))
+    assert "slow-to-stop" in {name for move in run.moves for name in move.failed}
     assert measure(run)[OUTAGE] == 0
 
 
@@ -102,25 +97,11 @@ def stopped(stop: str | None) -> Cluster:
     return replace(NEIGHBOURS, arrivals=[app(incidents.stopped_move, stop=stop)])
 
 
-_LOST = KnownFailure(
-    "A stopped move sends no Pod back, and Karpenter deletes the old node as empty.",
-    r"The outage took 3\d\d minutes instead of 1\d, and the old node was deleted as Empty",
-).xfail
-
-
-@pytest.mark.parametrize(
-    "stop", ["suspend", pytest.param("pause", marks=_LOST), pytest.param("abort", marks=_LOST)]
-)
+@pytest.mark.parametrize("stop", ["suspend", "pause", "abort"])
 def test_stopping_in_mid_move_is_no_worse_than_doing_nothing(stop: str) -> None:
     run = play(stopped(stop))
-    minutes = measure(run)[OUTAGE] // 60
-    otherwise = measure(play(stopped(None)))[OUTAGE] // 60
-    lost = (drain for drain in run.drains if drain.node == run.moves[0].node)
-    fate = next((f"deleted as {drain.disruption}" for drain in lost), "kept")
-    problem = (
-        f"The outage took {minutes} minutes instead of {otherwise}, and the old node was {fate}"
-    )
-    assert_no_problems([problem] if minutes > otherwise else [])
+    assert measure(run)[OUTAGE] // 60 <= measure(play(stopped(None)))[OUTAGE] // 60
+    assert run.moves[0].node not in {drain.node for drain in run.drains}
 
 
 def messy_cluster() -> Cluster:
@@ -200,10 +181,6 @@ def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_it
     assert_no_problems([problem] if left else [])
 
 
-@KnownFailure(
-    "A workload that fails on two new nodes halts the NodePool, although it would fail on any node.",
-    "halted: NodePool twin was halted on Wed 09 Dec 01:00, although its nodes were good",
-).xfail
 def test_an_app_that_loses_its_database_between_two_nights_halts_nothing() -> None:
     run = play(cluster_of(*singles(1), app(incidents.lost_database, 16 * HOUR), until=3 * DAY))
     assert_no_problems(breaches(run, run))
