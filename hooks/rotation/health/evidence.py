@@ -50,7 +50,7 @@ def successor_claim(claims: Iterable[Claim], record: VerificationRecord) -> Clai
 def witness_of(
     reader: Reader, obs: Observation, safety: Safety, record: VerificationRecord, workload: Workload
 ) -> Witness | None:
-    """Return a witness if a moved Pod of the workload is down on a new node, and nothing clears that node."""
+    """Return a witness if a moved Pod of the workload fails on a new node, and nothing clears that node."""
     witness = Witness(
         workload.title,
         record.successor,
@@ -72,7 +72,7 @@ def witness_of(
     pods = pods_after_drain(reader, record, workload)
     siblings = [judge(pod, obs.now, terms) for pod in pods if pod.node_name not in new]
     verdicts = judge_moved_pods(reader, record, safety, workload, obs.now)
-    down = [each for each in verdicts if not each.pod.ready and each.pod.node_name in new]
+    down = [each for each in verdicts if not each.is_healthy and each.pod.node_name in new]
     for verdict in down[:_MAX_PODS_EXAMINED]:
         if _is_conclusive(reader, verdict, workload) and not fails_on_old_node_too(
             verdict, siblings, is_known_to_work, record.started

@@ -25,7 +25,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import VerificationRecord, Workload
-from hooks.rotation.model.verdicts import Verdict
+from hooks.rotation.model.verdicts import Cause, Verdict
 
 SLOW_STARTUP: Final = timedelta(minutes=5)
 _MAX_QUOTE_LENGTH: Final = 200
@@ -85,8 +85,6 @@ def missing_pods(reader: Reader, workload: Workload, since: datetime) -> int:
     # An operator may be slow to recreate a Pod, so fewer Pods do not yet mean that fewer are wanted.
     unknown = health.wanted is None and not workload.finite
     missing = min(workload.ready, workload.ready if unknown else health.size) - health.ready
-    # The verdict calls no Pod healthy whose status does not say so.
-    missing += sum(pod.ready and pod.is_newer(since) and not pod.has_status for pod in health.pods)
     if missing > 0 and workload.finite:
         with suppress(ListTooLongError):
             if _new_pods_run(read_pods(reader, workload), since):
@@ -103,6 +101,19 @@ def _new_pods_run(pods: Iterable[Pod], since: datetime) -> bool:
     new = [pod for pod in pods if pod.node_name and pod.is_newer(since)]
     first = min((pod.created for pod in new if isinstance(pod.created, datetime)), default=None)
     return any(pod.ready and pod.created == first for pod in new)
+
+
+def has_recovered(
+    reader: Reader, record: VerificationRecord, safety: Safety, workload: Workload, now: datetime
+) -> bool:
+    """Return whether the workload has its Ready Pods again, and the moved ones among them are healthy."""
+    if missing_pods(reader, workload, record.started):
+        return False
+    # The Pods of a Job come and go, and those of a large workload are not listed.
+    if workload.finite or not read_health(reader, workload).pods:
+        return True
+    verdicts = judge_moved_pods(reader, record, safety, workload, now)
+    return all(v.is_healthy or v.cause is Cause.WORKLOAD for v in verdicts if v.pod.ready)
 
 
 def terms_after_drain(record: VerificationRecord, safety: Safety, workload: Workload) -> Terms:
@@ -193,14 +204,13 @@ def has_only_failed(reader: Reader, record: VerificationRecord, workload: Worklo
 
 
 def quote_cause(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> str:
-    """Return a sentence that quotes why the workload lacks Ready Pods, or "" if Kubernetes gives no cause."""
+    """Return a sentence that quotes why the workload's ``pods`` are not healthy, or "" if none says why."""
     controller = None if workload.labels is not None else reader.controller(*workload.identity)
     if controller and controller.problem:
         return f'{workload.title} reports "{_shortened(controller.problem)}"'
-    unready = [pod for pod in pods if not pod.ready]
     # What the kubelet reports about a container says more than a condition of the Pod.
-    unready.sort(key=lambda pod: (not pod.problem and pod.last_crash is None, pod.key))
-    return next(filter(None, map(quote_pod, unready)), "")
+    in_order = sorted(pods, key=lambda pod: (not pod.problem and pod.last_crash is None, pod.key))
+    return next(filter(None, map(quote_pod, in_order)), "")
 
 
 def quote_pod(pod: Pod) -> str:

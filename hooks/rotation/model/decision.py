@@ -224,7 +224,6 @@ class Upkeep:
     reports: tuple[LogLine, ...] = ()
     events: tuple[EmitEvent, ...] = ()
     resync_after: timedelta = DEFAULT_RESYNC_DELAY
-    examined: Mapping[str, NodeCheckResult] = field(default_factory=dict)
 
     def __add__(self, other: Upkeep) -> Upkeep:
         return Upkeep(
@@ -233,7 +232,6 @@ class Upkeep:
             self.reports + other.reports,
             self.events + other.events,
             min(self.resync_after, other.resync_after),
-            {**self.examined, **other.examined},
         )
 
 

@@ -10,12 +10,14 @@ import pytest
 from hooks.cluster.errors import OutOfTime, Refused
 from hooks.rotation.health.recovery import (
     count_before_drain,
+    has_recovered,
     is_progressing,
     missing_pods,
     quote_cause,
     slow_startups,
 )
 from hooks.rotation.model.pods import Controller, Pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from tests.rotation.health.moved import crashed
 from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
@@ -110,9 +112,9 @@ def test_a_pod_that_keeps_restarting_is_awaited_only_if_it_is_drained(
     assert [each.ready for each in count_before_drain(reader, "old", NOW)] == [ready]
 
 
-def test_a_new_pod_without_a_ready_condition_is_missing() -> None:
+def test_a_new_pod_without_a_ready_condition_has_not_recovered() -> None:
     reader = reader_of(pod("db-0", created=NOW, conditions=()), wanted={"db": 1})
-    assert missing_pods(reader, DB, STARTED) == 1
+    assert not has_recovered(reader, MOVE, Safety(), DB, NOW)
 
 
 @pytest.mark.parametrize(("minutes", "recorded"), [(5, False), (25, True), (181, False)])

@@ -8,7 +8,7 @@ import pytest
 
 from hooks import names
 from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
 from simulator.cluster.objects import annotations_of, name_of
 from tests.rotation.move.nights import (
     NEW_IMAGE,
@@ -25,10 +25,11 @@ from tests.rotation.move.nights import (
     remaining_old_nodes,
     service,
     unable_to_restart,
+    with_features,
 )
 from tests.rotation.move.test_hard_returns import DATABASE, REGISTRY_DOWN
 from tests.rotation.move.test_moving import ONE_AT_A_TIME
-from tests.rotation.move.test_ordinary_troubles import on_new_nodes, without_image
+from tests.rotation.move.test_ordinary_troubles import on_new_nodes, restarts, without_image
 from tests.twin import incidents
 from tests.twin.apps import REGISTRY, App, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
@@ -123,3 +124,25 @@ def test_a_workload_that_starts_in_time_again_gets_its_way_back_again() -> None:
     )
     assert names.SLOW_ANYWHERE in annotations_of(run.before("NodePool", MONDAY + DAY)[0])
     assert names.SLOW_ANYWHERE not in annotations_of(at_the_end(run, "NodePool")[0])
+
+
+@pytest.mark.parametrize("crashes_after", ["30s", "2m", "4m"])
+def test_a_drained_canary_whose_pod_is_ready_between_crashes_costs_one_node(
+    crashes_after: str,
+) -> None:
+    apps = on_own_nodes(3, "StatefulSet")
+    run = night(
+        *apps,
+        NEW_IMAGE,
+        on_new_nodes(OOM_AFTER, crashes_after),
+        like=with_features(strategy="Surge"),
+    )
+    assert "OOMKilled" in run.messages("RotationHalted")[0]
+    assert len(run.drains) == 1
+
+
+def test_one_late_crash_of_a_drained_canarys_pod_halts_nothing() -> None:
+    slow = service("db", kind="StatefulSet", annotations={READY_AFTER: "4m"})
+    crash = restarts("db", 1, HOUR + 9 * MINUTE)
+    run = night(slow, crash, NEW_IMAGE, like=with_features(strategy="Surge"))
+    assert (events(run, "RotationHalted"), events(run, "WorkloadNotRecovered")) == ([], [])

@@ -11,7 +11,7 @@ from typing import Generic, TypeVar
 from hooks import names
 from hooks.lazy import lazy
 from hooks.rotation.context import View
-from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.health.recovery import has_recovered
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import Lane, lane_key
@@ -19,7 +19,10 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.model.verification import Recovering, Soaking, VerificationPhase
 from hooks.rotation.state.records import recovery_deadline
-from hooks.rotation.upkeep.verify.judge import is_within_its_probes, judge_overdue
+from hooks.rotation.upkeep.verify.judge import (
+    has_pod_with_time_left,
+    judge_overdue,
+)
 from hooks.rotation.upkeep.verify.review import Setback
 from hooks.rotation.upkeep.verify.successor import with_successor
 
@@ -44,10 +47,10 @@ class Verification(Generic[Phase_co]):
 
     @lazy
     def lagging(self) -> list[Workload]:
-        """The workloads that lack Ready Pods. The list may end at the first one that still has time."""
+        """The workloads that lack healthy Pods. The list may end at the first one that still has time."""
         found = []
         for workload in self.record.workloads:
-            if not missing_pods(self.view.reader, workload, self.record.started):
+            if has_recovered(self.view.reader, self.record, self.safety, workload, self.now):
                 continue
             found.append(workload)
             # Unless some start slowly, all workloads have the same time. Reading more would change nothing.
@@ -63,7 +66,7 @@ class Verification(Generic[Phase_co]):
     def _has_time(self, workload: Workload) -> bool:
         if self.now < self._usual_deadline(workload):
             return True
-        return is_within_its_probes(self.view, self.safety, self.record, workload)
+        return has_pod_with_time_left(self.view, self.safety, self.record, workload)
 
     def _usual_deadline(self, workload: Workload) -> datetime:
         deadline = recovery_deadline(self.record, self.safety, (workload,))

@@ -26,9 +26,10 @@ from hooks.rotation.health.recovery import (
     quote_cause,
     time_to_recover,
 )
+from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
-from hooks.rotation.model.verdicts import Cause, State
+from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 from hooks.rotation.state.records import recovery_deadline
 from hooks.rotation.upkeep.verify.review import Setback
 from hooks.rotation.upkeep.verify.successor import successor_has_failed, with_successor
@@ -48,17 +49,24 @@ def unproven_successor_has_failed(view: View, record: VerificationRecord) -> boo
     return record.tests_revision and successor_has_failed(view, record)
 
 
-def is_within_its_probes(
+def has_pod_with_time_left(
     view: View, safety: Safety, record: VerificationRecord, workload: Workload
 ) -> bool:
-    """Return whether a replacement Pod is still starting, and its probes allow more than the usual time."""
+    """Return whether a replacement Pod needs more than the usual time to show how it is doing."""
     # Pods that keep being replaced must not prolong the wait for ever.
     usual_end = recovery_deadline(record, safety, (workload,))
     verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
-    starting = (each.pod for each in verdicts if each.state is State.STARTING)
+    in_time = (each for each in verdicts if not each.is_healthy and view.now < each.deadline)
     return any(
-        p.probe_time > safety.recovery_timeout and not p.is_newer(usual_end) for p in starting
+        _deserves_more_time(each, safety) for each in in_time if not each.pod.is_newer(usual_end)
     )
+
+
+def _deserves_more_time(verdict: Verdict, safety: Safety) -> bool:
+    has_long_probe = verdict.pod.probe_time > safety.recovery_timeout
+    # Only a single crash has time left by now, and it may not repeat.
+    is_running_again = verdict.sign is Sign.CRASHING and verdict.pod.ready
+    return is_running_again or (verdict.state is State.STARTING and has_long_probe)
 
 
 def judge_overdue(
@@ -130,5 +138,8 @@ def judge_stall(view: View, safety: Safety, record: VerificationRecord) -> Setba
 def _describe(view: View, safety: Safety, record: VerificationRecord, workload: Workload) -> Broken:
     verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
     is_explained = {each.cause for each in verdicts if not each.is_healthy} == {Cause.WORKLOAD}
-    cause = quote_cause(view.reader, workload, pods_after_drain(view.reader, record, workload))
+    pods = pods_after_drain(view.reader, record, workload)
+    cause = quote_cause(
+        view.reader, workload, [p for p in pods if not judge(p, view.now).is_healthy]
+    )
     return Broken(workload, record.claim, record.started, cause, suspect=not is_explained)

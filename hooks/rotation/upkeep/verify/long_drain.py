@@ -18,7 +18,10 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.upkeep.verify.actions import continue_without
-from hooks.rotation.upkeep.verify.judge import is_within_its_probes, judge_overdue
+from hooks.rotation.upkeep.verify.judge import (
+    has_pod_with_time_left,
+    judge_overdue,
+)
 from hooks.rotation.upkeep.verify.review import Review
 
 
@@ -60,7 +63,7 @@ def _stuck_workloads(
             continue
         if not lags_during_drain(reader, view.obs, safety, record, workload):
             continue
-        if is_within_its_probes(view, safety, record, workload):
+        if has_pod_with_time_left(view, safety, record, workload):
             continue
         # A Pod that was evicted late in the drain gets its whole time too.
         if is_stuck(reader, record, workload, view.now - time_to_recover(record, safety, workload)):
