@@ -148,7 +148,7 @@ RETURNS: Final = PREFIX + "returns"
 """
 
 SLOW_ANYWHERE: Final = PREFIX + "slow-anywhere"
-"""The comma-separated hashes of the workloads whose Pods were just as unready after a return."""
+"""The workloads whose Pods were just as unready after a return, as comma-separated ``hash=image``."""
 
 MOVE_CHECK: Final = PREFIX + "move-check"
 """``passed`` if the hook server may evict Pods and taint Nodes, and otherwise what the user must change."""

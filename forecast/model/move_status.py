@@ -81,7 +81,7 @@ def returned_nodes_of(
         own = pool.returns.of_claim(name)
         of_workloads = returns_of_workloads(fleet.pools(), workloads_on(fleet, claim.node_name))
         waits = [next_attempt_at(timetable, claim, each) for each in (own, *of_workloads)]
-        if latest := return_against_the_revision(pool):
+        if latest := return_against_the_revision(pool, policy.safety):
             waits.append(revision_blocks_until(timetable, latest, claim))
         opens = timetable.calendar.first_open(
             max(now, nodepool_waits_until(timetable, pool)[0], *waits)

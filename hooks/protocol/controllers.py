@@ -64,6 +64,7 @@ class _Status(TypedDict, total=False):
     replicas: StrictInt | None
     observedGeneration: StrictInt | None
     updatedReplicas: StrictInt | None
+    updateRevision: str | None
     readyReplicas: StrictInt | None
     active: StrictInt | None
     ready: StrictInt | None
@@ -122,6 +123,7 @@ def parse_controller(kind: str, value: object) -> Controller:
         template_requests=_template_requests((spec.get("template") or {}).get("spec") or {}),
         unavailable_since=None if available else transition_time(conditions, "Available"),
         owner=_owner(shape["metadata"].get("ownerReferences") or []),
+        next_version=status.get("updateRevision") or "",
         first_ordinal=_first_ordinal(spec) if kind == "StatefulSet" else None,
         replaced_pod=_replaced_pod(shape["metadata"], status) if kind == "Deployment" else "",
     )

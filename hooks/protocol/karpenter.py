@@ -265,7 +265,7 @@ def pool_from(shape: PoolShape) -> Pool:
         shortages=valid_record(Shortages, annotations.get("shortages")) or NO_SHORTAGES,
         health_unknown=valid_record(HealthUnknown, annotations.get("health_unknown")),
         returns=valid_record(Returns, annotations.get("returns")) or NO_RETURNS,
-        slow_anywhere=tuple(filter(None, annotations.get("slow_anywhere", "").split(","))),
+        slow_anywhere=_pairs(annotations.get("slow_anywhere", "")),
         move_check=annotations.get("move_check", ""),
         drift_probe=valid_record(DriftProbe, annotations.get("drift_probe")),
         registered_since=registered_since,
@@ -377,3 +377,9 @@ def _used_resources(status: PoolStatus) -> Resources:
     used = parse_quantities(status.get("resources"), "status.resources")
     count = status.get("nodes")
     return used if count is None else {**used, _NODES: Fraction(count)}
+
+
+def _pairs(text: str) -> tuple[tuple[str, str], ...]:
+    """Return the keys and values of a list such as ``a=1,b=2``."""
+    parts = (each.partition("=") for each in text.split(",") if each)
+    return tuple((key, value) for key, _, value in parts)

@@ -108,7 +108,11 @@ class PoolSituation:
     @lazy
     def return_against_the_revision(self) -> Return | None:
         """The last of the returns that show that the NodePool's new revision is at fault, or None."""
-        return return_against_the_revision(self.pool) if self.policy.move_first else None
+        return (
+            return_against_the_revision(self.pool, self.policy.safety)
+            if self.policy.move_first
+            else None
+        )
 
     @lazy
     def other_lanes(self) -> list[Lane]:

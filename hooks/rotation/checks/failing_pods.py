@@ -119,7 +119,7 @@ def _witness_of(failure: FailingPod) -> Witness:
         workload_key(failure.pod),
         failure.pod.node_name,
         failure.verdict.cause,
-        rotation.new.image if rotation.new else "",
+        rotation.new_image,
         changes_revision=rotation.changes_revision,
         works_on_old_node=failure.works_on_old_node,
     )

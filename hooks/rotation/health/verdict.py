@@ -209,9 +209,11 @@ def _is_own_fault(sign: Sign, terms: Terms) -> bool:
 # --- What a Pod shows about its past. ---
 
 
-def is_unsteady(pod: Pod, now: datetime, timeout: timedelta) -> bool:
-    """Return whether a Ready Pod has crashed in the last day, or has been unready within ``timeout``."""
-    if pod.last_crash is not None and now - (pod.last_crash.restarted or now) < DAY:
+def is_unsteady(pod: Pod, now: datetime, timeout: timedelta, recently: timedelta = DAY) -> bool:
+    """Return whether a Ready Pod has crashed again ``recently``, or has been unready within ``timeout``."""
+    crash = pod.last_crash
+    # A single crash needs no excuse, because it never counts. Nor does it explain a crash loop.
+    if crash is not None and crash.restarts > 1 and now - (crash.restarted or now) < recently:
         return True
     if not isinstance(pod.ready_since, datetime) or now - pod.ready_since >= timeout:
         return False

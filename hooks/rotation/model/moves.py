@@ -48,7 +48,7 @@ class MovingWorkload:
     """The names of the Pods that are left for a later round, or for Karpenter."""
     stake: Stake = Stake.ONE_REPLICA
     versions: tuple[str, ...] = ()
-    """The versions that were Ready when the move began. See :mod:`hooks.rotation.health.versions`."""
+    """The versions that existed when the move began. See :mod:`hooks.rotation.health.versions`."""
     has_other_template: bool = False
     """Whether a Pod of another template has appeared. Only the first can be the graceful drain's restart."""
     was_unsteady: bool = False
@@ -59,6 +59,8 @@ class MovingWorkload:
     """When the current wait began, or None if the workload is done or its turn has not come."""
     awaits_replacement: bool = False
     """Whether that wait is for a replacement Pod. Otherwise it is for an eviction to be accepted."""
+    stopped_after: int | None = None
+    """The seconds that the evicted Pods took to stop, if their grace period is very long."""
     relapsed_at: datetime | None = None
     """When a replacement Pod first relapsed, unless the Pods have soaked since."""
     is_given_up: bool = False
@@ -72,6 +74,11 @@ class MovingWorkload:
     works_on_old_node: bool = False
     """Whether a Pod that was sent back has become healthy."""
 
+    @property
+    def time_to_stop(self) -> int:
+        """The seconds for which a replacement may have to wait for the evicted Pods."""
+        return self.grace if self.stopped_after is None else self.stopped_after
+
 
 @dataclass(frozen=True, slots=True)
 class FailedWorkload:
@@ -80,6 +87,8 @@ class FailedWorkload:
     key: str
     points_to: Cause = Cause.UNKNOWN
     works_on_old_node: bool = False
+    is_rejected: bool = False
+    """Whether the node's runtime refused the Pod, which no trouble outside the node explains."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +137,10 @@ class MoveState:
         failed = [each for each in self.workloads if each.failed_at is not None]
         failed.sort(key=lambda each: each.points_to is Cause.WORKLOAD)
         found = (
-            FailedWorkload(each.key, each.points_to, each.works_on_old_node) for each in failed
+            FailedWorkload(
+                each.key, each.points_to, each.works_on_old_node, each.sign is Sign.START_ERROR
+            )
+            for each in failed
         )
         return tuple(dict.fromkeys(found))[:_MAX_FAILURES]
 

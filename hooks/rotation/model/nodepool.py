@@ -57,7 +57,7 @@ class Pool:
     health_unknown: HealthUnknown | None = None
     unrecovered: Unrecovered = NOTHING_UNRECOVERED
     returns: Returns = NO_RETURNS
-    slow_anywhere: tuple[str, ...] = ()
+    slow_anywhere: tuple[tuple[str, str], ...] = ()
     move_check: str = ""
     drift_probe: DriftProbe | None = None
     registered_since: ParsedTime = None

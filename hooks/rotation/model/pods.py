@@ -308,6 +308,8 @@ class Controller:
     """The number of the first Pod of a StatefulSet that creates its Pods in order, and otherwise None."""
     template_requests: Mapping[str, Resources] = field(default_factory=dict)
     """The requests in the Pod template, by container name. The Pod-level requests have the name ""."""
+    next_version: str = ""
+    """The ``updateRevision`` of a StatefulSet, which its Pods may get only when they are recreated."""
     replaced_pod: str = ""
     """The UID of the Pod that the graceful drain is replacing with a rollout of this Deployment, or empty."""
 

@@ -109,6 +109,11 @@ class VerificationRecord:
         return self.outdated or self.new != self.old
 
     @property
+    def new_image(self) -> str:
+        """The image of the successor, or "" if that is unknown."""
+        return "" if self.new is None else self.new.image
+
+    @property
     def pending(self) -> bool:
         """Whether the rotation has not been verified yet."""
         return bool(self.workloads)

@@ -30,11 +30,13 @@ def with_outcome(
     if _cannot_soak(workload, move, safety):
         cause = Cause.REVISION if move.changes_revision else Cause.UNKNOWN
         return _failed(workload, Sign.RELAPSED, cause, now)
-    # An abort does not wait for a failing Pod to recover.
-    is_impatient = move.stop_reason == Reason.ABORTED and bool(workload.missing)
-    is_failing = any(each.is_failing for each in workload.returnable)
-    if (is_impatient and is_failing) or _is_late(workload, safety.recovery_timeout, now):
+    if _is_late(workload, safety.recovery_timeout, now):
         return _outcome_of_late(reader, workload, now)
+    # An abort does not wait for a failing Pod to recover, so the failure is no evidence.
+    failing = next((each for each in workload.returnable if each.is_failing), None)
+    if failing is not None and workload.outstanding and move.stop_reason == Reason.ABORTED:
+        cause = Cause.UNKNOWN if failing.cause is Cause.REVISION else failing.cause
+        return _failed(workload, failing.sign, cause, now)
     return workload
 
 
@@ -49,7 +51,7 @@ def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
         return True
     # No Pod reaches its deadline if none is created, or if the Pods keep being replaced.
     allowed = max((seconds(record.limit), *(each.deadline - each.since for each in awaited)))
-    return waited > allowed + seconds(record.grace)
+    return waited > allowed + seconds(record.time_to_stop)
 
 
 def _outcome_of_late(reader: Reader, late: Progress, now: datetime) -> Progress:

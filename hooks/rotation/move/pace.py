@@ -15,7 +15,7 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, budgets_of
-from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.move.progress import Progress
 
@@ -69,7 +69,28 @@ def next_turns(
         if each.record.key in groups:
             groups[each.record.key].append(each)
     turns = [Turn(members, _spare_pods(members)) for members in groups.values()]
-    return [turn for turn in turns if turn.count > 0]
+    return _with_one_outage_at_a_time([turn for turn in turns if turn.count > 0], workloads, now)
+
+
+def _with_one_outage_at_a_time(
+    turns: Sequence[Turn], workloads: Sequence[Progress], now: datetime
+) -> list[Turn]:
+    """Return the turns, of which at most one takes a workload down, once the last such Pod is running.
+
+    A registry or a runtime can refuse some images and accept the scout's.
+    """
+    harmless = []
+    harmful: list[Progress] = []
+    for turn in turns:
+        waiting = [each for each in turn.workloads if each.to_move]
+        if any(each.record.stake >= Stake.OUTAGE for each in waiting):
+            harmful += waiting
+        else:
+            harmless.append(turn)
+    down = (each for each in workloads if each.outstanding and each.record.stake >= Stake.OUTAGE)
+    if all(any(verdict.sign is Sign.NOT_READY for verdict in each.unhealthy) for each in down):
+        return [*harmless, *_scouts(harmful, now)]
+    return harmless
 
 
 def _earliest_stage(

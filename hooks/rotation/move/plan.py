@@ -7,8 +7,8 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from hooks import names
-from hooks.rotation.health.controllers import read_workloads
-from hooks.rotation.health.verdict import is_unsteady, startup_time
+from hooks.rotation.health.controllers import REVISION_HASH_LABEL, read_workloads
+from hooks.rotation.health.verdict import RECENT, is_unsteady, startup_time
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.moves import MovingWorkload, Stake
@@ -28,13 +28,14 @@ def plan_workloads(
     failed: Container[str],
     now: datetime,
     *,
-    changes_revision: bool = False,
+    new_image: str | None = None,
     can_retry: bool = False,
 ) -> tuple[MovingWorkload, ...]:
     """Return a record for each workload of ``pods``, which are the Pods to move.
 
     ``patience`` is the policy's ``recoveryTimeout``. ``failed`` has the keys of the workloads that have
     failed in an earlier move. A workload that cannot be read is left out, unless ``can_retry`` is set.
+    ``new_image`` is the image of the successor, or None if its revision is that of the old node.
     """
     planned: list[MovingWorkload] = []
     seen: set[str] = set()
@@ -61,20 +62,39 @@ def plan_workloads(
             staying = (
                 each.name for each in movable_pods(neighbours, now) if each.key not in moving
             )
-            record = _record_of(reader, counted, own, patience, now)
-            limit = _limit(record, own, patience, failed, changes_revision=changes_revision)
-            versions = sorted({version_hash(each) for each in members.pods if each.ready})
-            planned.append(
-                replace(record, limit=limit, staying=tuple(staying), versions=tuple(versions))
-            )
+            record = _record_of(reader, counted, own, new_image, patience, now)
+            limit = _limit(record, own, patience, failed)
+            versions = _known_versions(reader, workload, members.pods)
+            planned.append(replace(record, limit=limit, staying=tuple(staying), versions=versions))
     return tuple(sorted(planned, key=_scout_order))
 
 
+def _known_versions(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> tuple[str, ...]:
+    """Return the versions whose failure no release in mid-move explains."""
+    known = [pod for pod in pods if pod.ready]
+    controller = reader.controller(*workload.identity) if workload.labels is None else None
+    # With the strategy OnDelete, it is the eviction that applies a pending change.
+    if controller is not None and controller.next_version:
+        known += [
+            replace(pod, labels={REVISION_HASH_LABEL: controller.next_version}) for pod in known
+        ]
+    return tuple(sorted(set(map(version_hash, known))))
+
+
 def _record_of(
-    reader: Reader, workload: Workload, pods: Sequence[Pod], patience: timedelta, now: datetime
+    reader: Reader,
+    workload: Workload,
+    pods: Sequence[Pod],
+    new_image: str | None,
+    patience: timedelta,
+    now: datetime,
 ) -> MovingWorkload:
     key = workload_key(pods[0])
-    is_slow_anywhere = key in slow_anywhere(reader)
+    tried_on = slow_anywhere(reader).get(key)
+    # Another image may be bad, and a workload's only Pod would then stay down.
+    is_slow_anywhere = tried_on is not None and (
+        workload.ready > 1 or new_image in {None, tried_on}
+    )
     return MovingWorkload(
         workload,
         key,
@@ -83,7 +103,7 @@ def _record_of(
         limit=0,
         grace=int(max(pod.grace for pod in pods).total_seconds()),
         stake=Stake.NO_WAY_BACK if is_slow_anywhere else _stake_of(reader, workload, pods[0]),
-        was_unsteady=any(is_unsteady(pod, now, patience) for pod in pods),
+        was_unsteady=any(is_unsteady(pod, now, patience, RECENT) for pod in pods),
         is_slow_anywhere=is_slow_anywhere,
     )
 
@@ -114,14 +134,12 @@ def _limit(
     pods: Sequence[Pod],
     patience: timedelta,
     failed: Container[str],
-    *,
-    changes_revision: bool,
 ) -> int:
     """Return the seconds that a replacement gets in any case, if it reports no error."""
     took = max(startup_time(pod) or ZERO for pod in pods)
     is_outage = record.stake >= Stake.OUTAGE
-    # One failed probe long ago looks like a slow start, and must not prolong an outage on a bad image.
-    if is_outage and changes_revision and took > 2 * patience:
+    # One failed probe long ago looks like a slow start, and must not prolong an outage.
+    if is_outage and took > 2 * patience:
         took = ZERO
     limit = max(patience, 2 * took)
     # The earlier failure may only have been a slow start.

@@ -23,6 +23,7 @@ from hooks.rotation.move.terms import (
     can_going_back_help,
     is_new_version,
     judge_replacement,
+    seconds,
     with_restarted_version,
 )
 
@@ -168,6 +169,8 @@ def _read_workload(
     new = [pod for pod in pods if pod.is_newer(move.started) and pod.node_name != old_node]
     others = (pod for pod in pods if not pod.is_newer(move.started) or pod.node_name == old_node)
     record = with_restarted_version(record, new, move.started)
+    if seconds(record.grace) > timeout:
+        record = _with_time_to_stop(reader, record, old_node, now)
     replacements = [judge_replacement(pod, move, record, timeout, now) for pod in new]
     ready = members.ready_elsewhere + sum(each.is_healthy for each in replacements)
     ready += sum(is_counted(pod, old_node, timeout, now) for pod in others)
@@ -188,6 +191,17 @@ def _read_workload(
         is_restarted=_is_restarted(reader, workload, on_old_node),
     )
     return replace(progress, record=_with_timer(progress, now))
+
+
+def _with_time_to_stop(
+    reader: Reader, record: MovingWorkload, old_node: str, now: datetime
+) -> MovingWorkload:
+    """Return the record with the part of the grace period that the evicted Pods have used, once known."""
+    if any(pod.deleting and belongs_to(pod, record.workload) for pod in reader.pods_on(old_node)):
+        return replace(record, stopped_after=None)
+    if record.stopped_after is not None:
+        return record
+    return replace(record, stopped_after=int((now - (record.since or now)).total_seconds()))
 
 
 def _is_restarted(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> bool:

@@ -15,6 +15,7 @@ from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.moves import FailedWorkload, Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.schedule import backoff
@@ -53,9 +54,9 @@ def _last_window_opens(timetable: Timetable, claim: Claim) -> datetime:
     return timetable.calendar.last_window(last)[0] if last < timetable.calendar.end else NEVER
 
 
-def slow_anywhere(reader: Reader) -> frozenset[str]:
-    """Return the keys of the workloads that a return has not helped, in any NodePool."""
-    return frozenset(key for pool in reader.pools() for key in pool.slow_anywhere)
+def slow_anywhere(reader: Reader) -> dict[str, str]:
+    """Return the key of each workload that a return has not helped, with the image that it had tried."""
+    return dict(entry for pool in reader.pools() for entry in pool.slow_anywhere)
 
 
 def witnesses_of(returns: Iterable[Return]) -> list[Witness]:
@@ -75,21 +76,29 @@ def witnesses_of(returns: Iterable[Return]) -> list[Witness]:
     ]
 
 
-def return_against_the_revision(pool: Pool) -> Return | None:
-    """Return the last of the returns that show that the NodePool's new revision is at fault, or None."""
+def _returns_against_the_revision(pool: Pool) -> list[Return]:
     returns = [each for each in pool.returns.moves if each.revision is not None]
     witnesses = set(against_the_revision(witnesses_of(returns)))
-    return next(
-        (each for each in reversed(returns) if witnesses.intersection(witnesses_of((each,)))), None
-    )
+    return [each for each in returns if witnesses.intersection(witnesses_of((each,)))]
+
+
+def return_against_the_revision(pool: Pool, safety: Safety) -> Return | None:
+    """Return the last of the returns that leave no doubt that the new revision is at fault, or None."""
+    returns = _returns_against_the_revision(pool)
+    if not returns:
+        return None
+    # Pods that fail together, and recover as they go back, may just have lost their database for a while.
+    is_repeated = returns[-1].at - returns[0].at > safety.recovery_timeout
+    is_rejected = any(failure.is_rejected for each in returns for failure in each.failures)
+    return returns[-1] if is_repeated or is_rejected else None
 
 
 def nodepool_waits_until(timetable: Timetable, pool: Pool) -> tuple[datetime, Cause]:
     """Return until when the returns of one window keep all nodes from being rotated, and what is to blame."""
     window_over = timetable.calendar.window_over
     wait = ALWAYS, Cause.WORKLOAD
-    if latest := return_against_the_revision(pool):
-        wait = window_over(latest.at), Cause.REVISION
+    if blaming := _returns_against_the_revision(pool):
+        wait = window_over(blaming[-1].at), Cause.REVISION
     # Without a changed revision, a success in between shows that the NodePool works.
     in_a_row = pool.returns_in_a_row
     returns = [each for each in in_a_row if in_a_row[-1].at <= window_over(each.at)]

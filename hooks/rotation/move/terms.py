@@ -37,7 +37,7 @@ def judge_replacement(
     time_to_start = seconds(record.limit)
     # A StatefulSet's new Pod is created when the old one has stopped. Any other may have to wait for that.
     if record.workload.kind != "StatefulSet":
-        time_to_start += seconds(record.grace)
+        time_to_start += seconds(record.time_to_stop)
     # A Pod that runs no container loses no work by going back.
     if has_healthy_neighbour and pod.idle_since is None and not record.is_slow_anywhere:
         time_to_start = max(time_to_start, _PATIENCE_BESIDE_HEALTHY_PODS * timeout)

@@ -62,9 +62,11 @@ def begin_move(rotation: GovernedRotation) -> Decision:
     can_retry = isinstance(decided, datetime) and now - decided < _RETRY_TIME
     pods = rotation.pods_to_move
     verification = rotation.lane.to_verify
-    changes_revision = verification is not None and verification.changes_revision
+    new_image = None
+    if verification is not None and verification.changes_revision:
+        new_image = verification.new_image
     workloads = plan_workloads(
-        reader, pods, patience, failed, now, changes_revision=changes_revision, can_retry=can_retry
+        reader, pods, patience, failed, now, new_image=new_image, can_retry=can_retry
     )
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)
@@ -73,7 +75,7 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         successor=rotation.host_name,
         workloads=workloads,
         scouts=is_untested or bool(has_failed),
-        changes_revision=changes_revision,
+        changes_revision=new_image is not None,
         has_next_round=bool(workloads and pods_of_later_rounds(reader, rotation.claim)),
     )
     event = move_started_event(rotation, move)

@@ -106,7 +106,10 @@ def _leaves_pods_to_verify(move: MoveState | Malformed | None, reason: Reason) -
     # The next attempt follows as soon as the hold ends, and knows nothing of the Pods that have moved.
     if reason is Reason.ON_HOLD and move.moved_pods:
         return True
-    return any(each.awaits_replacement or each.is_given_up for each in move.workloads)
+    # The verification makes the other nodes of a slow workload wait for its Pod.
+    if any(each.is_given_up and each.is_slow_anywhere for each in move.workloads):
+        return True
+    return any(each.awaits_replacement for each in move.workloads)
 
 
 def _end_return(rotation: GovernedRotation, cleanup: tuple[Write, ...]) -> Decision:

@@ -13,6 +13,7 @@ from hooks.rotation.context import GovernedRotation
 from hooks.rotation.health.blame import Witness, blame
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import UndoRestarts, UnprotectNode, Write
@@ -35,6 +36,9 @@ def wind_down(rotation: MovingRotation) -> Decision:
     reason, cause = rotation.reason_to_stop or stored_ending(move.stop_reason, move.cause)
     if rotation.read_error is None:
         move = record_after(rotation, (), [each for each in rotation.workloads if each.outstanding])
+    if move.scouts:
+        # Consolidation could now spread another node's Pods over the old node and the untested one.
+        move = replace(move, closed=(move.successor,))
     stopped = move.stopped or rotation.now.replace(microsecond=0)
     move = replace(move, stopped=stopped, stop_reason=reason.value, cause=cause)
     writes = (
@@ -42,10 +46,20 @@ def wind_down(rotation: MovingRotation) -> Decision:
         *uncordon_old_node(rotation),
         *protect(rotation, claim.node_name),
     )
-    # A restart that went on would replace a healthy Pod.
-    if rotation.is_stopped_by_user and any(each.is_restarted for each in rotation.workloads):
+    if _can_undo_whole_move(rotation, move):
         writes += (UndoRestarts(claim.node_name, rotation.now),)
     return keep_moving(rotation, move, writes)
+
+
+def _can_undo_whole_move(rotation: MovingRotation, move: MoveState) -> bool:
+    """Return whether a user has stopped a move that has done nothing but begin a restart.
+
+    Any other restart runs its course, because its Pod needs the protection of a return if it fails.
+    """
+    restarted = [each for each in rotation.workloads if each.is_restarted]
+    if not restarted or not rotation.is_stopped_by_user or move.moved_pods:
+        return False
+    return not any(verdict.is_failing for each in restarted for verdict in each.replacements)
 
 
 def go_back(rotation: MovingRotation) -> Decision:
@@ -63,13 +77,17 @@ def go_back(rotation: MovingRotation) -> Decision:
             has_faulty_successor=_should_close_successor(rotation, late),
             has_settled_pods=_has_settled_pods(rotation),
         )
+    records = tuple(each.record for each in workloads)
+    if move.has_faulty_successor and not move.has_settled_pods:
+        # A release explains no failure on a node on which nothing works.
+        records = tuple(map(_without_versions, records))
     # Returns take turns, because each closes the old nodes of the others.
     must_wait = going_back.awaits_another_return(rotation.reader, claim)
     returning = () if must_wait else workloads
     claims = rotation.view.obs.claims
     move = replace(
         move,
-        workloads=tuple(each.record for each in workloads),
+        workloads=records,
         awaited=f"the failed Pods to return to Node {claim.node_name}",
         closed=going_back.nodes_to_avoid(rotation.reader, move, returning, claim, claims, now),
     )
@@ -94,6 +112,10 @@ def go_back(rotation: MovingRotation) -> Decision:
         reports=(LogLine("move returned", (("why", move.cause),), once=event.name, warning=True),),
         events=(event,),
     )
+
+
+def _without_versions(record: MovingWorkload) -> MovingWorkload:
+    return replace(record, versions=(), is_given_up=record.is_given_up and record.is_slow_anywhere)
 
 
 def _has_settled_pods(rotation: MovingRotation) -> bool:

@@ -36,7 +36,7 @@ def review_returns(view: View) -> Upkeep:
     # A typing error during the repair must neither end the alert nor expose the old node to consolidation.
     is_faulty = view.governance.kind in {GovernanceKind.INVALID, GovernanceKind.CONFLICT}
     returns = {}
-    slow: tuple[str, ...] = ()
+    slow: tuple[tuple[str, str], ...] = ()
     if is_faulty or (policy is not None and policy.move_first):
         returns = {(each.claim, each.at): each for each in stored.moves if _is_current(view, each)}
         slow = _slow_anywhere(view)
@@ -49,7 +49,9 @@ def review_returns(view: View) -> Upkeep:
     in_order = sorted(returns.values(), key=lambda each: (each.at, each.claim))
     current = Returns(tuple(_updated(view, each) for each in in_order[-_MAX_RETURNS:]))
     changes = (
-        {} if slow == view.pool.slow_anywhere else {names.SLOW_ANYWHERE: ",".join(slow) or None}
+        {}
+        if slow == view.pool.slow_anywhere
+        else {names.SLOW_ANYWHERE: ",".join(map("=".join, slow)) or None}
     )
     if current == stored:
         return Upkeep(changes, writes=_protect_kept_nodes(view))
@@ -72,17 +74,18 @@ def _moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
             yield claim, claim.move
 
 
-def _slow_anywhere(view: View) -> tuple[str, ...]:
-    """Return the keys for the ``slow-anywhere`` annotation, with what the moves in progress have shown."""
-    keys = dict.fromkeys(view.pool.slow_anywhere)
-    for _, move in _moves_in_progress(view):
+def _slow_anywhere(view: View) -> tuple[tuple[str, str], ...]:
+    """Return the entries of the ``slow-anywhere`` annotation, with what the moves in progress have shown."""
+    keys = dict(view.pool.slow_anywhere)
+    for claim, move in _moves_in_progress(view):
+        record = view.pool.lane_of(claim.name).to_verify
         for each in (each for each in move.workloads if each.is_slow_anywhere):
             if each.failed_at is not None:
-                keys[each.key] = None
+                keys[each.key] = "" if record is None else record.new_image
             elif not each.left and not each.awaits_replacement and not each.is_given_up:
                 # The Pods have started in time, so the workload gets its way back again.
                 keys.pop(each.key, None)
-    return tuple(keys)[-_MAX_WORKLOADS:]
+    return tuple(keys.items())[-_MAX_WORKLOADS:]
 
 
 def _returns_in_progress(view: View) -> Iterator[Return]:
