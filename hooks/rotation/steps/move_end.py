@@ -30,7 +30,7 @@ from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.rollback import fail_attempt, postpone_attempt
 from hooks.rotation.steps.way_back import uncordon_old_node
 
-_NOT_FAILURES: Final = frozenset(
+NOT_FAILURES: Final = frozenset(
     {
         Reason.FROZEN,
         Reason.HALTED,
@@ -88,7 +88,7 @@ def end_move(rotation: GovernedRotation) -> Decision:
     text = f"noderotation stopped moving the Pods and keeps the old node, because {cause}"
     if reason is Reason.MOVE_RETURNED:
         ending = _end_return(rotation, cleanup)
-    elif reason in _NOT_FAILURES:
+    elif reason in NOT_FAILURES:
         ending = postpone_attempt(rotation, reason, text, needs_successor=False)
     else:
         ending = fail_attempt(rotation, Step.END_MOVE, reason, text, cleanup)
