@@ -160,7 +160,7 @@ items:
       labels: {app: orders}
       ownerReferences: [{kind: StatefulSet, name: orders, controller: true}]
     spec: {nodeName: ip-10-0-2-30, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Pod
     metadata:
@@ -169,7 +169,7 @@ items:
       labels: {app: till, pod-template-hash: 6d5f8}
       ownerReferences: [{kind: ReplicaSet, name: till-6d5f8, controller: true}]
     spec: {nodeName: ip-10-0-3-43, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: apps/v1
     kind: Deployment
     metadata: {name: till, namespace: shop}
@@ -192,7 +192,7 @@ items:
       labels: {app: cart, pod-template-hash: 5b7f6}
       ownerReferences: [{kind: ReplicaSet, name: cart-5b7f6, controller: true}]
     spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Pod
     metadata:
@@ -201,7 +201,7 @@ items:
       labels: {app: cart, pod-template-hash: 5b7f6}
       ownerReferences: [{kind: ReplicaSet, name: cart-5b7f6, controller: true}]
     spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: apps/v1
     kind: Deployment
     metadata: {name: storefront, namespace: shop}
@@ -215,7 +215,7 @@ items:
       labels: {app: storefront, pod-template-hash: 8d2c5}
       ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
     spec: {nodeName: ip-10-0-1-17, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Pod
     metadata:
@@ -224,7 +224,7 @@ items:
       labels: {app: storefront, pod-template-hash: 8d2c5}
       ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
     spec: {nodeName: ip-10-0-3-43, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: v1
     kind: Pod
     metadata:
@@ -233,7 +233,7 @@ items:
       labels: {app: storefront, pod-template-hash: 8d2c5}
       ownerReferences: [{kind: ReplicaSet, name: storefront-8d2c5, controller: true}]
     spec: {nodeName: ip-10-0-2-69, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: policy/v1
     kind: PodDisruptionBudget
     metadata: {name: storefront, namespace: shop}
@@ -251,7 +251,7 @@ items:
       labels: {app: mailer, pod-template-hash: 4f9b8}
       ownerReferences: [{kind: ReplicaSet, name: mailer-4f9b8, controller: true}]
     spec: {nodeName: ip-10-0-2-69, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: apps/v1
     kind: Deployment
     metadata: {name: indexer, namespace: search}
@@ -265,7 +265,7 @@ items:
       labels: {app: indexer, pod-template-hash: 7c9d4}
       ownerReferences: [{kind: ReplicaSet, name: indexer-7c9d4, controller: true}]
     spec: {nodeName: ip-10-0-1-95, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
   - apiVersion: apps/v1
     kind: Deployment
     metadata: {name: suggester, namespace: search}
@@ -279,4 +279,4 @@ items:
       labels: {app: suggester, pod-template-hash: 9w6g2}
       ownerReferences: [{kind: ReplicaSet, name: suggester-9w6g2, controller: true}]
     spec: {nodeName: ip-10-0-2-108, containers: [{name: main}]}
-    status: {phase: Running}
+    status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
