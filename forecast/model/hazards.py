@@ -56,7 +56,7 @@ def expected_hazards(
     healthy = _with_recovered_budgets(fleet)
     permanent = [
         hazard
-        for hazard in find_hazards(healthy, safety, claim, now)
+        for hazard in find_hazards(healthy, safety, claim, now, moves_first=moves_first)
         if hazard.reason is not Reason.WORKLOAD_DEGRADED
     ]
     expected = []

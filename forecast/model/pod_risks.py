@@ -27,11 +27,13 @@ from hooks.rotation.checks.drain_blockers import pods_to_drain
 from hooks.rotation.checks.jobs import cannot_start, is_awaited
 from hooks.rotation.health.groups import peers_of
 from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
+from hooks.rotation.move.plan import budget_against_a_return
 from hooks.rotation.policy.schedule import deadline, duration_or_none
 
 POD_WITHOUT_OWNER: Final = "PodWithoutOwner"
@@ -44,6 +46,7 @@ REPLICAS_ON_ONE_NODE: Final = "ReplicasOnOneNode"
 REPLICAS_TIED_TO_NODE: Final = "ReplicasTiedToNode"
 GRACEFUL_DRAIN_TOO_SHORT: Final = "GracefulDrainTooShort"
 SINGLE_STATEFUL_POD: Final = "SingleStatefulPod"
+PDB_BLOCKS_RETURN: Final = "PDBBlocksReturn"
 DATABASE_PRIMARY: Final = "DatabasePrimary"
 EXPLANATIONS: Final = MappingProxyType(
     {
@@ -137,6 +140,13 @@ EXPLANATIONS: Final = MappingProxyType(
                 " annotation. Keep the NodePool's terminationGracePeriod well above that timeout."
             ),
         ),
+        PDB_BLOCKS_RETURN: (
+            Meaning(
+                "a PodDisruptionBudget would keep a failed Pod on the new node",
+                "its workload would stay down",
+            ),
+            "Set unhealthyPodEvictionPolicy: AlwaysAllow in the PodDisruptionBudget.",
+        ),
         SINGLE_STATEFUL_POD: (
             Meaning(
                 "the only Pod of a StatefulSet or an operator is down until it is Ready on another node"
@@ -196,7 +206,9 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
         and not claim.deleting
         and (claim.name in drained or deadline(claim))
     }
-    risks = [risk for claim in claims.values() for risk in _grace_risks(fleet, claim)]
+    moved = _pods_moved_first(plan, comparison)
+    risks = [risk for claim in claims.values() for risk in _grace_risks(fleet, claim, moved)]
+    risks += _return_risks(fleet, plan)
     for workload, replicas in comparison.replicas.items():
         for replica in replicas:
             if replica.claim is not None and replica.claim.name in claims:
@@ -235,12 +247,45 @@ def dormant_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> I
         yield from (PodRisk(code, replica.pod, replica.claim, text) for code, text in found)
 
 
-def _grace_risks(fleet: Fleet, claim: Claim) -> Iterator[PodRisk]:
+def _movable_pods(plan: Plan) -> Iterator[tuple[Pod, MovingWorkload, Claim]]:
+    """Yield each Pod that the MoveFirst strategy would move off an existing node, with its workload."""
+    for life in plan.lives:
+        if life.generation or life.skip_cause is not None or life.load.movable is None:
+            continue
+        for workload in life.load.movable.workloads:
+            for pod in workload.pods:
+                # The load of a successor includes the Pods that have yet to arrive.
+                if pod.node_name == life.node_name:
+                    yield pod, workload.record, life.claim
+
+
+def _pods_moved_first(plan: Plan, comparison: Comparison) -> set[str]:
+    """Return the Pods that noderotation evicts itself, so that they get their whole grace period."""
+    # A node can expire before its move.
+    moves = (move for own in comparison.expected.moves.values() for move in own)
+    forced = {move.replica.pod.key for move in moves if move.how == "forced"}
+    return {pod.key for pod, _, _ in _movable_pods(plan)} - forced
+
+
+def _return_risks(fleet: Fleet, plan: Plan) -> Iterator[PodRisk]:
+    """Yield a risk for each single Pod whose PDB would refuse to let its failed replacement go back."""
+    for pod, record, claim in _movable_pods(plan):
+        if record.stake is not Stake.NO_WAY_BACK or record.workload.ready > 1:
+            continue
+        if budget := budget_against_a_return(fleet, pod):
+            detail = (
+                f"has no way back unless PodDisruptionBudget {budget.name} sets"
+                " unhealthyPodEvictionPolicy: AlwaysAllow"
+            )
+            yield PodRisk(PDB_BLOCKS_RETURN, pod, claim, detail)
+
+
+def _grace_risks(fleet: Fleet, claim: Claim, moved: Container[str]) -> Iterator[PodRisk]:
     grace = duration_or_none(claim.termination_grace_period)
     if grace is None:
         return
     slow = (pod for pod in fleet.pods_on(claim.node_name) if pod.grace and pod.grace >= grace)
-    for pod in pods_to_drain(pod for pod in slow if not pod.deleting):
+    for pod in pods_to_drain(pod for pod in slow if not pod.deleting and pod.key not in moved):
         own = format_human_duration(pod.grace)
         allowed = format_human_duration(grace)
         detail = f"has a grace period of {own}, and its node allows {allowed}"
