@@ -105,7 +105,8 @@ def _describe_rotations(effects: PauseEffects) -> Iterator[str]:
     if effects.moving:
         yield (
             f"noderotation stops moving Pods off these nodes, and reopens them: {_names(effects.moving)}."
-            " It keeps each node until the moved Pods are healthy, and sends back those that fail."
+            " Moved Pods that fail still go back. Each node stays protected until its moved Pods are"
+            " healthy or back."
         )
 
 

@@ -65,6 +65,9 @@ def test_a_move_is_stopped_and_a_return_is_finished(server: StandIn, run: Run) -
     stopped = run("abort", "api")
     assert annotations_of(server, POOL)["noderotation.io/abort"] == "api-1"
     assert "evicts no further Pod" in stopped.stdout
+    text = " ".join(stopped.stdout.split())
+    assert "Moved Pods that are failing go back at once" in text
+    assert "stays protected until each moved Pod is healthy or back" in text
     assert "surge.failurePause" in stopped.stdout
     returning = to_annotation(replace(move, returned=move.started))
     server.put(CLAIMS, claim("api-1", ours(state="moving", move=returning)))
