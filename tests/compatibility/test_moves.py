@@ -13,6 +13,9 @@ from pathlib import Path
 import pytest
 from structlog.testing import capture_logs
 
+from hooks.protocol.records import valid_record
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.state.records import to_annotation
 from tests.compatibility import releases
 from tests.compatibility.clusters import Cluster, Objects, read
 from tests.compatibility.marks import PREFIX, left, note
@@ -94,6 +97,14 @@ def test_a_healthy_move_completes_and_evicts_no_pod_twice(stored: Cluster) -> No
     evicted = course.cluster.evicted
     assert len(set(evicted)) == len(evicted)
     assert all(eviction.endswith(OLD_NODE) for eviction in evicted)
+
+
+@each("scout|restart|rounds|return", lambda stored: move_of(stored.objects))
+def test_no_member_of_a_moves_record_is_lost(stored: Cluster) -> None:
+    released = move_of(stored.objects)
+    record = valid_record(MoveState, json.dumps(released))
+    assert record is not None
+    assert json.loads(to_annotation(record)) == released
 
 
 def _scout_is_starting(stored: Cluster) -> bool:
