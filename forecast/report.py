@@ -16,7 +16,7 @@ from forecast.model.draining import DrainingNode, draining_nodes
 from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
-from forecast.model.move_status import describe_problem, returned_nodes_of
+from forecast.model.move_status import describe_problem, pool_wait_of, returned_nodes_of
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
@@ -259,6 +259,10 @@ def _move_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
         if pool.move_problem:
             message = describe_problem(pool.move_problem)
             finding = Finding("warning", Reason.MOVE_NOT_PERMITTED, message)
+            yield check_report.Row(finding, policy.name, pool.name)
+        if wait := pool_wait_of(pool, policy, plan.now):
+            message = f"{wait.description} {return_advice(pool.name)}."
+            finding = Finding("warning", Reason.REPEATED_RETURNS, message)
             yield check_report.Row(finding, policy.name, pool.name)
         for node in returned_nodes_of(fleet, pool, policy, plan.now):
             message = (

@@ -12,6 +12,7 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.reasons import Reason
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +47,26 @@ class ActiveRotation:
         if self.deleted is not None or not self.claim.is_moving:
             return False
         return self.move is None or bool(self.move.ended) or not self.lane.moves_first
+
+    @property
+    def is_aborted(self) -> bool:
+        """Whether a user has aborted the rotation in time."""
+        return self.lane.abort == self.claim.name and not self.claim.deleting
+
+    @property
+    def stop_reason(self) -> str | None:
+        """The reason for which the move evicts no further healthy Pod, or None if none is recorded."""
+        move = self.move
+        if move is None or not self.is_moving:
+            return None
+        if move.ended:
+            return move.ended
+        if move.returned is not None:
+            return Reason.MOVE_RETURNED
+        # An abort replaces the reason of an earlier stop.
+        if self.is_aborted:
+            return Reason.ABORTED
+        return None if move.stopped is None else move.stop_reason
 
     @property
     def is_canary(self) -> bool:

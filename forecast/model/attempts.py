@@ -11,7 +11,7 @@ from random import Random
 from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
-from forecast.model.move_terms import MoveTerms, predict_move
+from forecast.model.move_terms import MoveTerms, end_of_stopped_move, predict_move
 from forecast.model.simulated_node import Assumptions, Attempt, PlannedMove, SimulatedNode
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.deregistration import wait_ends_at
@@ -23,12 +23,14 @@ from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import (
     duration_or_none,
     expected_pre_pull_time,
     latest_optional_wait,
 )
 from hooks.rotation.state.lanes import may_wait_from
+from hooks.rotation.steps.move_end import NOT_FAILURES
 
 TICK: Final = timedelta(seconds=1)
 """The smallest step of simulated time.
@@ -73,6 +75,9 @@ class AttemptPredictor:
 
     def is_cancelled(self, rotation: ActiveRotation) -> bool:
         """Return whether a rotation in progress is rolled back without a failure, as it is after a halt."""
+        # A stop is final, even if its cause is over.
+        if (reason := rotation.stop_reason) is not None:
+            return reason == Reason.MOVE_RETURNED or reason in NOT_FAILURES
         if rotation.is_moving and self._ends_without_failure(rotation):
             return True
         obs = replace(self._obs, lane_number=rotation.lane.number)
@@ -83,25 +88,39 @@ class AttemptPredictor:
         return obs.pool.hold is not None or cancellation(situation, rotation.claim) is not None
 
     def _ends_without_failure(self, rotation: ActiveRotation) -> bool:
-        """Return whether a move goes back, or is stopped by a freeze or by a change of the strategy."""
-        if rotation.move is not None and rotation.move.returned is not None:
-            return True
+        """Return whether a move is about to be stopped by a freeze or by a change of the strategy."""
         is_frozen = rotation.claim.is_moving and self._obs.pool.is_frozen(self._forecast_start)
         return is_frozen or not self._policy.move_first
 
     def _continue(
         self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
     ) -> Attempt:
-        aborted = rotation.lane.abort == rotation.claim.name and not rotation.claim.deleting
+        is_stopped = rotation.is_aborted or rotation.is_stopping or rotation.stop_reason is not None
         failed = not rotation.claim.deleting and fatal_pull(self._policy, rotation.claim)
-        if aborted or failed or rotation.is_stopping or self.is_cancelled(rotation):
-            return Attempt(rotation.lane.mode, rotation.start, None, self._forecast_start)
+        if is_stopped or failed or self.is_cancelled(rotation):
+            return Attempt(
+                rotation.lane.mode,
+                rotation.start,
+                None,
+                self._rolled_back_at(node, rotation, terms),
+            )
         if rotation.deleted is not None:
             return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
         if rotation.is_moving:
             begins = max(self._forecast_start, self._freeze_end)
             return self._simulate_evictions(node, rotation.start, begins, terms, rotation.move)
         return self._continue_surge(node, rotation, terms)
+
+    def _rolled_back_at(
+        self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
+    ) -> datetime:
+        """Return when a rotation ends that keeps its old node. A stopped move awaits its moved Pods first."""
+        now = self._forecast_start
+        move = rotation.move
+        if terms is None or move is None or move.returned is not None or rotation.is_stopping:
+            return now
+        end = end_of_stopped_move(terms, now)
+        return max(min(end, node.deadline or end), now)
 
     def _continue_surge(
         self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None
@@ -182,12 +201,11 @@ class AttemptPredictor:
         move = predict_move(node, terms, begins, record)
         deleted = max(add_clamped(move.end, terms.soak), begins)
         # The move does not delay Karpenter's expiry of the node.
-        if node.deadline is not None and node.deadline <= (
-            deleted if move.is_complete else move.end
-        ):
+        if node.deadline is not None and node.deadline <= deleted:
             return Attempt(Mode.SURGE, start, None, max(node.deadline, begins))
         if not move.is_complete:
-            return Attempt(Mode.SURGE, start, None, move.end, move=move)
+            # A stopped move keeps its lane until the moved Pods have soaked.
+            return Attempt(Mode.SURGE, start, None, deleted, move=move)
         return self._simulate_drain(node, Mode.SURGE, start, deleted, move)
 
     def _simulate_drain(

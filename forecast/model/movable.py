@@ -15,15 +15,16 @@ from hooks.rotation.checks.drain_blockers import pdbs_after_failover
 from hooks.rotation.checks.rounds import pods_of_all_rounds
 from hooks.rotation.health.verdict import startup_time
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import LIST_LIMIT, ReadError
 from hooks.rotation.move.movable import hung_pods, pods_that_close
+from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.plan import plan_workloads
-from hooks.rotation.move.progress import read_members, read_progress
+from hooks.rotation.move.progress import Progress, read_members, read_progress
 
 _POD_STOP: Final = timedelta(seconds=10)
 """How long an evicted Pod is assumed to take to stop, unless its grace period is shorter."""
@@ -73,7 +74,21 @@ def _continued(
         waited = now - (progress.record.since or now)
         rest = max(workload.start_time - waited, SHORT_RESYNC_DELAY)
         awaited = (rest,) * min(progress.outstanding, LIST_LIMIT)
-        yield replace(workload, awaited=awaited, replaced=tuple(progress.healthy))
+        yield replace(
+            workload,
+            awaited=awaited,
+            replaced=tuple(progress.healthy),
+            has_arrived=has_scout_arrived(move, (progress,)),
+            soaks_from=_soaks_from(move, progress),
+        )
+
+
+def _soaks_from(move: MoveState, progress: Progress) -> datetime:
+    """Return when the last of the workload's healthy replacements began its soak, or began it again."""
+    # A Pod that an autoscaler has added after the last replacement does not have to soak.
+    later = NEVER if move.recovered is None else move.recovered + SECOND
+    healthy = (each for each in progress.soaking if each.is_healthy)
+    return max((each.since for each in healthy if not each.pod.is_newer(later)), default=ALWAYS)
 
 
 def _workload(

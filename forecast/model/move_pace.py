@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 from hooks.lazy import lazy
-from hooks.rotation.model.durations import NEVER, ZERO
+from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.verdicts import Sign, State, Verdict
@@ -42,7 +42,11 @@ class MovableWorkload:
     awaited: tuple[timedelta, ...] = ()
     """For a move in progress, how long each replacement that is not Ready yet still needs."""
     replaced: tuple[Verdict, ...] = ()
-    """For a move in progress, the replacements that are Ready."""
+    """For a move in progress, the replacements that are healthy."""
+    has_arrived: bool = False
+    """For a move in progress, whether one of those replacements is on the successor."""
+    soaks_from: datetime = ALWAYS
+    """For a move in progress, since when the replacements that have to soak have all been healthy."""
 
 
 class PodTimes(NamedTuple):
@@ -78,13 +82,18 @@ class MovablePods:
         """The ``namespace/name`` of all Pods."""
         return frozenset(pod.key for each in self.workloads for pod in each.pods)
 
+    @property
+    def soaks_from(self) -> datetime:
+        """Since when the replacements of a move in progress have been healthy without a break."""
+        return max((each.soaks_from for each in self.workloads), default=ALWAYS)
+
     @lazy
     def after_move(self) -> MovablePods:
         """The Pods that a later move takes off the node that has replaced this one."""
         settled = []
         for each in self.workloads:
             pods = tuple(pod for pod in each.pods if pod.ready)
-            settled.append(replace(each, pods=pods, awaited=(), replaced=()))
+            settled.append(MovableWorkload(each.record, pods, each.start_time, each.budgets))
         # The later nodes then share the timings, which are slow to compute.
         return self if tuple(settled) == self.workloads else MovablePods(tuple(settled))
 
@@ -104,7 +113,7 @@ class _Workload:
         self.workload = workload
         self.left = [pod for pod in workload.pods if pod.key not in without]
         self.arrivals = list(workload.awaited)
-        self._working = list(workload.replaced)
+        self._working = [_ARRIVED] if workload.has_arrived else list(workload.replaced)
         self._known: Progress | None = None
 
     def evict(self, pod: Pod, replaced: timedelta) -> None:

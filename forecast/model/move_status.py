@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from typing import Final
 
 from forecast.model.causes import with_period
 from forecast.model.fleet import Fleet
@@ -14,6 +15,7 @@ from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.retries import (
     next_attempt_at,
     nodepool_waits_until,
@@ -23,7 +25,57 @@ from hooks.rotation.move.retries import (
 )
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.state.halt import name_image
 from hooks.rotation.state.workloads import workloads_on
+
+_EVIDENCE: Final = {
+    Cause.REVISION: "moved Pods have failed only on the new nodes",
+    Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
+    Cause.UNKNOWN: "several workloads have failed when they were moved",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class PoolWait:
+    """A wait of all nodes of a NodePool, because its returns point to more than single workloads."""
+
+    points_to: Cause
+    until: datetime | None
+    """Before this time no rotation starts. None means that only the wait for a repair is left."""
+    blamed: Return | None
+    """The return whose revision the nodes avoid until it is repaired, or until their last windows."""
+
+    @property
+    def description(self) -> str:
+        """Sentences that say why the nodes wait, and for what."""
+        sentences = []
+        if self.until is not None:
+            sentences.append(
+                f"No further rotation starts before {local(self.until, UTC)}, because"
+                f" {_EVIDENCE[self.points_to]}."
+            )
+        if self.blamed is not None:
+            sentences.append(
+                "Each node waits for another image or template, but no longer than until its last"
+                " window. Moved Pods have failed on new nodes whose image is"
+                f" {name_image(self.blamed.revision)}."
+            )
+            if self.blamed.revision_gone is not None:
+                sentences.append(
+                    "In the next window, a new node shows whether the image has changed."
+                )
+        return " ".join(sentences)
+
+
+def pool_wait_of(pool: Pool, policy: Policy, now: datetime) -> PoolWait | None:
+    """Return why returns make all nodes of the NodePool wait, or None if they do not."""
+    if not policy.move_first or not pool.returns.moves:
+        return None
+    until, cause = nodepool_waits_until(Timetable(policy, pool, now), pool)
+    blamed = return_against_the_revision(pool)
+    if now < until:
+        return PoolWait(cause, until, blamed)
+    return None if blamed is None else PoolWait(Cause.REVISION, None, blamed)
 
 
 @dataclass(frozen=True, slots=True)

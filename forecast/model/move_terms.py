@@ -73,5 +73,18 @@ def predict_move(
     if refused:
         end = max(end, add_clamped(start, terms.patience))
     if record is not None and record.recovered is not None and not timing.duration:
-        end = record.recovered
+        # A relapse restarts the soak.
+        end = max(record.recovered, movable.soaks_from)
     return PlannedMove(start, end, now, timing.pods, is_complete=timing is whole)
+
+
+def end_of_stopped_move(terms: MoveTerms, now: datetime) -> datetime:
+    """Return when a move that evicts no further Pod ends, because its moved Pods are healthy and soaked."""
+    workloads = terms.pods.workloads
+    awaited = [rest for each in workloads for rest in each.awaited]
+    if awaited:
+        return add_clamped(add_clamped(now, max(awaited)), terms.soak)
+    # Pods that have landed on other nodes show nothing about the successor.
+    if not any(each.has_arrived for each in workloads):
+        return now
+    return max(add_clamped(terms.pods.soaks_from, terms.soak), now)

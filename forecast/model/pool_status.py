@@ -259,10 +259,10 @@ def _time_limits(
 def _ends_of_moves(
     rotations: Sequence[RotationProgress], nodes: Sequence[SimulatedNode]
 ) -> list[datetime]:
-    """Return when each move in progress is expected to lead to the deletion of its node."""
+    """Return when each move in progress is expected to delete its node, or to end after a stop."""
     moving = {each.rotation.claim.name for each in rotations if each.rotation.is_moving}
     attempts = (node.attempts[0] for node in nodes if node.claim.name in moving and node.attempts)
-    return [attempt.deleted for attempt in attempts if attempt.deleted is not None]
+    return [end for attempt in attempts if (end := attempt.deleted or attempt.end)]
 
 
 def _describe_blocked_drains(

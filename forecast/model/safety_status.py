@@ -9,7 +9,7 @@ from datetime import datetime
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
-from forecast.model.move_status import ReturnedNode, returned_nodes_of
+from forecast.model.move_status import PoolWait, ReturnedNode, pool_wait_of, returned_nodes_of
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
 from hooks.rotation.checks.hazards import queued_for
@@ -55,6 +55,7 @@ class SafetyStatus:
     returned: Sequence[ReturnedNode] = ()
     move_problem: str = ""
     """What the user must change so that the hook server may move Pods, or empty."""
+    pool_wait: PoolWait | None = None
 
 
 def safety_status_of(
@@ -70,6 +71,7 @@ def safety_status_of(
         tuple(broken_workloads_of(fleet, obs.pool)),
         tuple(returned_nodes_of(fleet, obs.pool, policy, obs.now)),
         obs.pool.move_problem if policy.move_first else "",
+        pool_wait_of(obs.pool, policy, obs.now),
     )
 
 

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from forecast.model.active_rotations import ActiveRotation
-from forecast.model.move_status import describe_expiry, describe_problem
+from forecast.model.causes import with_period
+from forecast.model.move_status import PoolWait, describe_expiry, describe_problem
 from forecast.model.plan import PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.simulated_node import Attempt
@@ -40,15 +41,17 @@ def describe_move(progress: RotationProgress) -> str:
         )
         return " ".join(filter(None, sentences))
     if move.stopped is not None:
-        return (
-            f"{subject} has stopped, because {move.cause}. noderotation keeps Node {claim.node_name} until"
-            f" each moved Pod is healthy or back, and is waiting for {move.awaited}."
+        because = f", because {move.cause}" if move.cause else ""
+        text = with_period(f"{subject} has stopped{because}") + (
+            f" Node {claim.node_name} is not deleted, and stays protected until each moved Pod is healthy"
+            " or back."
         )
-    text = (
-        f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
-        f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted."
-    )
-    if move.has_next_round:
+    else:
+        text = (
+            f"NodeClaim {claim.name} has been moving its Pods for {roughly(progress.elapsed)}:"
+            f" {move.moved_pods} of {counted(move.total_pods, 'Pod')} evicted."
+        )
+    if move.has_next_round and move.is_advancing:
         text += " The other Pods follow in a later round, onto another new node."
     if move.awaited:
         text += f" noderotation is waiting for {move.awaited}."
@@ -64,8 +67,8 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     returning = {each.claim.name for each in rotations if each.move and each.move.returned}
     returned = [each for each in status.safety.returned if each.claim.name not in returning]
     yield from (each.description for each in returned)
-    if status.reason is Reason.REPEATED_RETURNS:
-        yield status.detail.partition(". ")[0] + "."
+    if status.safety.pool_wait is not None:
+        yield status.safety.pool_wait.description
     if returned:
         yield f"{return_advice(status.pool)}."
 
@@ -73,6 +76,9 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
 def repeats_detail(status: PoolStatusReport) -> bool:
     """Return whether the lines about the NodePool's moves already say what its reason's detail says."""
     if status.reason is Reason.WAITING_AFTER_RETURN:
+        wait = status.safety.pool_wait
+        if wait is not None and wait.blamed is not None:
+            return True
         # A node can also wait because one of its workloads has failed on another node.
         returned = (f"NodeClaim {each.claim.name}:" for each in status.safety.returned)
         return status.detail.startswith(tuple(returned))
@@ -95,7 +101,22 @@ def status_fields(status: PoolStatusReport) -> dict[str, object]:
         }
         for each in status.safety.returned
     ]
-    return {"returns": returns, "moveProblem": status.safety.move_problem or None}
+    return {
+        "returns": returns,
+        "moveProblem": status.safety.move_problem or None,
+        "waitAfterReturns": _wait_fields(status.safety.pool_wait),
+    }
+
+
+def _wait_fields(wait: PoolWait | None) -> dict[str, object] | None:
+    if wait is None:
+        return None
+    return {
+        "pointsTo": wait.points_to.value,
+        "until": wait.until,
+        "awaitsNewRevision": wait.blamed is not None,
+        "message": wait.description,
+    }
 
 
 def rotation_fields(rotation: ActiveRotation) -> dict[str, object]:
@@ -108,6 +129,8 @@ def rotation_fields(rotation: ActiveRotation) -> dict[str, object]:
         "movedPods": move.moved_pods,
         "totalPods": move.total_pods,
         "awaited": move.awaited or None,
+        "stoppedAt": move.stopped,
+        "stopReason": move.stop_reason or None,
         "returnedAt": move.returned,
         "cause": move.cause or None,
     }

@@ -11,7 +11,7 @@ import pytest
 
 from hooks.protocol.core import parse_pod
 from hooks.rotation.model.durations import parse_duration
-from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Return, Returns, Stake
 from hooks.rotation.model.records import Workload
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
@@ -42,8 +42,9 @@ MOVE = MoveState(
     NOW - timedelta(minutes=2),
     "new",
     (replace(WEB, since=NOW - timedelta(minutes=2), awaits_replacement=True),),
-    awaited="Pod shop/web-new-0 of ReplicaSet shop/web-5d8 to become Ready",
+    awaited="Pod shop/web-new-0 of ReplicaSet shop/web-5d8 to become Ready (starting: NotReady)",
 )
+STOPPED = replace(MOVE, stopped=NOW, stop_reason="Frozen", cause="the NodePool is frozen")
 
 
 def pods(app: str, on: str, count: int, start: str | None = "58s", age: str = "1h") -> list[Object]:
@@ -181,6 +182,8 @@ def test_a_move_in_progress_is_shown_and_followed() -> None:
         "movedPods": 1,
         "totalPods": 3,
         "awaited": MOVE.awaited,
+        "stoppedAt": None,
+        "stopReason": None,
         "returnedAt": None,
         "cause": None,
     }
@@ -197,18 +200,56 @@ def test_a_move_in_progress_is_shown_and_followed() -> None:
 @pytest.mark.parametrize(
     ("world", "begins"),
     [
-        (moving(abort="a"), "30m"),
+        # The moved Pod needs another minute, and the back-off counts from then.
+        (moving(abort="a"), "31m"),
+        (moving(STOPPED), "1m"),
+        (moving(STOPPED, abort="a"), "31m"),
+        (moving(replace(STOPPED, stop_reason="HostLeaving")), "31m"),
+        (moving(replace(STOPPED, stop_reason="", cause="")), "31m"),
         (moving("{broken"), "30m"),
         (moving(freeze=at("1h")), "1h"),
         (moving(replace(MOVE, returned=NOW), returns=returns(("a", "0s"))), "24h"),
     ],
-    ids=["abort", "invalid", "freeze", "return"],
+    ids=[
+        "abort",
+        "pause-over",
+        "pause-and-abort",
+        "lost-successor",
+        "edited",
+        "invalid",
+        "freeze",
+        "return",
+    ],
 )
 def test_a_move_that_stops_keeps_its_node(world: list[Object], begins: str) -> None:
     plan = planned(*world)
     assert [each["start"] for each in plan["failedAttempts"]] == [at("-5m")]
     assert [each["start"] for each in plan["rotations"]] == [at(begins)]
     assert "drain" not in prose("status", *world).lower()
+
+
+def test_a_stopped_move_says_why_and_what_it_waits_for() -> None:
+    world = moving(replace(STOPPED, has_next_round=True))
+    for command in ("status", "plan -o html --for 1d"):
+        text = prose(command, *world)
+        assert "has stopped, because the NodePool is frozen. Node a is not deleted" in text
+        assert f"healthy or back. noderotation is waiting for {MOVE.awaited}." in text
+    shown = status(*world)
+    move = shown["rotations"][0]["move"]
+    assert (move["stoppedAt"], move["stopReason"]) == (at("0s"), "Frozen")
+    assert shown["nextEdge"] == at("1m")
+
+
+@pytest.mark.parametrize(("host", "end"), [("new", "1m"), ("elsewhere", "2m")])
+def test_single_pods_move_together_once_the_scout_is_on_the_successor(host: str, end: str) -> None:
+    def single(app: str, left: int) -> MovingWorkload:
+        workload = Workload("shop", "ReplicaSet", f"{app}-5d8", 1)
+        return MovingWorkload(workload, app, pods=1, left=left, limit=900, stake=Stake.OUTAGE)
+
+    move = replace(MOVE, workloads=(single("scout", 0), single("api", 1), single("mail", 1)))
+    load = pods("scout", host, 1, age="1m") + pods("api", "a", 1) + pods("mail", "a", 1)
+    (rotation,) = planned(*moving(move), *load)["rotations"]
+    assert rotation["move"]["end"] == at(end)
 
 
 def test_a_round_says_that_other_pods_follow() -> None:
@@ -265,12 +306,12 @@ def test_without_the_permission_a_node_is_drained_in_its_last_window(
     assert prose("status", *world).count(PROBLEM) == 1
 
 
-def test_two_returns_in_a_row_end_the_window_for_all_nodes() -> None:
+def test_two_returns_without_recorded_causes_end_the_window_for_all_nodes() -> None:
     marks = ours(returns=returns(("a", "-5m"), ("b", "-2m")), due_before=at("0s"))
     rules = policy("23:00-01:00", strategy="MoveFirst")
     world = (rules, pool(marks=marks), node("a", "80h"), node("b", "81h"), node("c", "90h"))
     text = prose("status", *world)
-    assert "because two moves in a row went back" in text
+    assert "before Mon 2026-11-02 01:00 UTC, because several workloads have failed" in text
     assert (text.count(CAUSE), text.count("noderotation resume api")) == (2, 1)
     assert starts(planned(*world)) == "c 2 23:00, a 2 23:25, b 2 23:50"
 

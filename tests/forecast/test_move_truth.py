@@ -92,6 +92,42 @@ def test_a_plan_made_in_mid_move_comes_true() -> None:
     assert len(planned(made)) == 2
 
 
+def test_single_pods_follow_the_scout_together() -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "100m", web=(1, "2m"), api=(1, "2m"), mail=(1, "2m"))
+        rotate_all(stage, world)
+        made = compare(stage, [world], replace(ASSUMED, span=12 * MINUTE))
+        assert_deletes_agree(stage, made)
+    (rotation,) = (life.rotation for life in made.lives if life.rotation)
+    assert rotation.move is not None
+    assert 4 * MINUTE <= rotation.move.duration < 5 * MINUTE
+
+
+@pytest.mark.parametrize("planned_after", [10, 120], ids=["starting", "soaking"])
+def test_a_stopped_move_ends_when_forecast_and_keeps_its_node(planned_after: int) -> None:
+    def is_moving() -> bool:
+        return names.MOVES_FIRST in world.pool()["metadata"]["annotations"]
+
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "500m", web=(2, "2m"))
+        (old,) = world.claims()
+        world.live_for("700h")
+        stage.pause(30)
+        rotate_all(stage, world, safety={"canarySoak": "3m"})
+        stage.pause(120)
+        world.annotate_pool(freeze=stamp(stage.now() + 60 * MINUTE))
+        stage.pause(planned_after)
+        lives = foresee(stage, ASSUMED).lives
+        stopped = next(life for life in lives if life.claim.name == old).attempts[0]
+        assert stopped.deleted is None
+        assert stopped.end is not None
+        stage.pause((stopped.end - TOLERANCE - stage.now()).total_seconds())
+        assert is_moving()
+        stage.pause(2 * TOLERANCE.total_seconds())
+        assert not is_moving()
+        assert not world.is_deleting(old)
+
+
 def test_the_node_of_a_hung_pod_goes_first_and_the_others_follow() -> None:
     with DirectStage("w") as stage:
         world = a_pool(stage, "1500m", web=(6, "20s"))
@@ -143,6 +179,13 @@ def test_status_resume_and_abort_work_on_a_running_cluster() -> None:
         assert (move["movedPods"], "canarySoak" in move["awaited"]) == (2, True)
         assert stage.command("abort", "w0").status == 0
         stage.pause(30)
+        # The old node is uncordoned at once, and stays the way back until the soak is over.
+        assert not world.node_of(old)["spec"].get("unschedulable")
+        stopped = status()
+        assert stopped["rotations"][0]["move"]["stopReason"] == "Aborted"
+        ends = datetime.fromisoformat(stopped["nextEdge"])
+        assert stamp(ends) in stopped["rotations"][0]["move"]["awaited"]
+        stage.pause((ends + TOLERANCE - stage.now()).total_seconds())
         assert status()["phase"] == "Idle"
         assert not world.is_deleting(old)
         assert not world.node_of(old)["spec"].get("unschedulable")

@@ -1,0 +1,95 @@
+"""Tests what ``plan`` and ``status`` say about a NodePool that waits after two moves have gone back."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.state.records import to_annotation
+from tests.forecast.dumps import NOW, Object, at, node, ours, planned, policy, pool, starts
+from tests.forecast.test_move_first import CAUSE, prose
+from tests.forecast.test_status import status
+
+RECENTLY = timedelta(minutes=5)
+LAST_NIGHT = timedelta(hours=24)
+
+
+def after_returns(
+    cause: Cause, ago: timedelta, hours: str = "23:00-01:00", *, is_gone: bool = False
+) -> list[Object]:
+    """Return a cluster in which the moves of a and b have gone back, and c has not been tried."""
+    moves = tuple(
+        Return(
+            name,
+            name,
+            NOW - ago,
+            cause=CAUSE,
+            successor="new",
+            failures=(FailedWorkload(name, cause),),
+            revision=Revision("ami-bad"),
+            revision_gone=NOW - ago if is_gone else None,
+        )
+        for name in "ab"
+    )
+    marks = ours(returns=to_annotation(Returns(moves)), due_before=at("-48h"))
+    new = node("new", "310h")
+    new["items"][0]["status"]["imageID"] = "ami-bad"
+    old = [node("a", "61h"), node("b", "62h"), node("c", "60h")]
+    return [
+        policy(hours, strategy="MoveFirst"),
+        pool(marks=marks),
+        *old,
+        *([] if is_gone else [new]),
+    ]
+
+
+def test_faults_of_the_workloads_stop_no_other_node() -> None:
+    world = after_returns(Cause.WORKLOAD, RECENTLY)
+    assert status(*world)["waitAfterReturns"] is None
+    assert starts(planned(*world)) == "c 2 00:00, a 2 23:00, b 2 23:25"
+
+
+def test_trouble_in_the_surroundings_stops_all_nodes_for_one_back_off() -> None:
+    world = after_returns(Cause.SURROUNDINGS, RECENTLY)
+    shown = status(*world)
+    wait = shown["waitAfterReturns"]
+    assert (shown["reason"], shown["nextEdge"]) == ("RepeatedReturns", at("25m"))
+    assert (wait["pointsTo"], wait["until"], wait["awaitsNewRevision"]) == (
+        "surroundings",
+        at("25m"),
+        False,
+    )
+    assert prose("status", *world).count("00:25 UTC, because several workloads got no image") == 1
+    assert starts(planned(*world)) == "c 2 00:25, a 2 23:00, b 2 23:25"
+
+
+@pytest.mark.parametrize(
+    ("ago", "hours", "reason", "last_window"),
+    [
+        (RECENTLY, "23:00-01:00", "RepeatedReturns", "47h"),
+        (LAST_NIGHT, "23:00-01:00", "WaitingAfterReturn", "47h"),
+        (timedelta(hours=21), "02:00-04:00", "OutsideWindow", "50h"),
+    ],
+)
+def test_a_blamed_revision_stops_all_nodes_until_their_last_window(
+    ago: timedelta, hours: str, reason: str, last_window: str
+) -> None:
+    world = after_returns(Cause.REVISION, ago, hours)
+    shown = status(*world)
+    assert (shown["reason"], shown["waitAfterReturns"]["awaitsNewRevision"]) == (reason, True)
+    assert {each["nextAttemptAt"] for each in shown["returns"]} == {at(last_window)}
+    text = prose("status", *world)
+    assert (text.count("ami-bad"), text.count("noderotation resume api")) == (1, 1)
+    assert planned(*world)["rotations"][0]["start"] == at(last_window)
+    for flags in ("--all", "-o json", "-o html"):
+        assert "whose image is ami-bad" in prose(f"plan --for 3d {flags}", *world)
+
+
+def test_without_a_node_of_the_blamed_revision_the_next_window_looks_for_a_repair() -> None:
+    world = after_returns(Cause.REVISION, RECENTLY, is_gone=True)
+    assert "a new node shows whether the image has changed" in prose("status", *world)
+    assert planned(*world)["rotations"][0]["start"] == at("23h")
