@@ -166,8 +166,9 @@ def test_with_a_move_one_pod_tries_the_bad_image_and_comes_back(text: Ran, data:
         f"Pod {pod} is not Ready",
         f"uncordons node {old}",
         outcome["returnMessage"],
-        "is deleted, because it is empty",
+        # The return lasts until the Pod has shown whether it works on the old node.
         f"Pod {pod} is Ready on node {old}",
+        "is deleted, because it is empty",
         "rolls the node image back",
     ]
     assert sorted(steps, key=shown.index) == steps
