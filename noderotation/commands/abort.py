@@ -73,9 +73,8 @@ def _describe_abort(pool: str, claim: Claim) -> str:
     if claim.move is not None:
         return (
             f"{rotation} will be rolled back. noderotation evicts no further Pod from Node"
-            f" {claim.node_name}, and reopens it. Moved Pods that are failing go back at once, and the node"
-            " then waits for a later window. The node stays protected until"
-            " each moved Pod is healthy or back."
+            f" {claim.node_name}, and reopens it. Moved Pods that are failing go back at once."
+            " The Node stays protected until each moved Pod is healthy or back."
         )
     return f"{rotation} will be rolled back."
 
