@@ -85,6 +85,9 @@ def _continued(
 
 def _soaks_from(move: MoveState, progress: Progress) -> datetime:
     """Return when the last of the workload's healthy replacements began its soak, or began it again."""
+    # No relapse restarts the soak of a Pod that was unsteady before its move.
+    if progress.record.was_unsteady and progress.replacements:
+        return move.recovered or ALWAYS
     # A Pod that an autoscaler has added after the last replacement does not have to soak.
     later = NEVER if move.recovered is None else move.recovered + SECOND
     healthy = (each for each in progress.soaking if each.is_healthy)

@@ -65,11 +65,11 @@ def slow_to_stop(on: str) -> list[Object]:
     replicas = pods("web", on, 2)
     for each in replicas:
         each["spec"]["terminationGracePeriodSeconds"] = WEEK
-    return [*replicas, chart_pdb(2)]
+    return replicas
 
 
 def test_a_long_grace_period_matters_only_if_karpenter_drains_the_pods() -> None:
-    load = (node("a", "40h"), *PROVEN, *slow_to_stop("a"))
+    load = (node("a", "40h"), *PROVEN, *slow_to_stop("a"), chart_pdb(2))
     move = planned(MOVE_FIRST, pool(), *load)
     assert (starts(move), move["outages"]) == ("a 2 02:00", [])
     assert not codes(move) & {"PodGracePeriodTooLong", "DisruptionNotAllowed", "DrainForced"}
@@ -80,7 +80,9 @@ def test_a_long_grace_period_matters_only_if_karpenter_drains_the_pods() -> None
 
 
 def test_a_long_grace_period_skips_no_node_while_the_workload_is_being_moved() -> None:
-    plan = planned(*moving(), node("b", "41h"), *slow_to_stop("b"))
+    used_up = chart_pdb(5)
+    used_up["status"] |= {"disruptionsAllowed": 0, "currentHealthy": 4}
+    plan = planned(*moving(), node("b", "41h"), *slow_to_stop("b"), used_up)
     rotations = [(each["nodeClaim"], each["lastChance"]) for each in plan["rotations"]]
     assert rotations == [("a", False), ("b", False)]
 
