@@ -72,7 +72,7 @@ def pool_wait_of(pool: Pool, policy: Policy, now: datetime) -> PoolWait | None:
     if not policy.move_first or not pool.returns.moves:
         return None
     until, cause = nodepool_waits_until(Timetable(policy, pool, now), pool)
-    blamed = return_against_the_revision(pool)
+    blamed = return_against_the_revision(pool, policy.safety)
     if now < until:
         return PoolWait(cause, until, blamed)
     return None if blamed is None else PoolWait(Cause.REVISION, None, blamed)
