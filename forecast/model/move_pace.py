@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO
-from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod
 from hooks.rotation.model.verdicts import Sign, State, Verdict
 from hooks.rotation.move.pace import Turn, next_turns
@@ -26,6 +26,9 @@ _ANY_TIME: Final = datetime(2000, 1, 1, tzinfo=UTC)
 _ARRIVED: Final = Verdict(
     Pod("", node_name=_SUCCESSOR), State.HEALTHY, Sign.READY, _ANY_TIME, NEVER
 )
+_RUNNING: Final = replace(_ARRIVED, pod=Pod(""), state=State.STARTING, sign=Sign.NOT_READY)
+_TIME_TO_RUN: Final = timedelta(seconds=30)
+"""How long after an eviction the containers of the replacement are assumed to run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,10 +118,14 @@ class _Workload:
         self.arrivals = list(workload.awaited)
         self._working = [_ARRIVED] if workload.has_arrived else list(workload.replaced)
         self._known: Progress | None = None
+        self.runs_at: timedelta | None = None
+        """When the awaited Pod of a workload that is down will run, which lets the next such Pod go."""
 
     def evict(self, pod: Pod, replaced: timedelta) -> None:
         self.left = [other for other in self.left if other is not pod]
         self.arrivals.append(replaced)
+        if self.workload.record.stake >= Stake.OUTAGE:
+            self.runs_at = min(replaced - self.workload.start_time + _TIME_TO_RUN, replaced)
         self._known = None
 
     def progress_at(self, now: timedelta) -> Progress:
@@ -126,7 +133,11 @@ class _Workload:
             self.arrivals = [at for at in self.arrivals if at > now]
             self._working = [_ARRIVED]
             self._known = None
+        if self.runs_at is not None and self.runs_at <= now:
+            self.runs_at = None
+            self._known = None
         if self._known is None:
+            running = [_RUNNING] if self.arrivals and self.runs_at is None else []
             record = self.workload.record
             self._known = Progress(
                 record=replace(record, left=len(self.left), since=None),
@@ -136,7 +147,7 @@ class _Workload:
                 ready=record.workload.ready - len(self.arrivals),
                 on_old_node=self.left,
                 to_move=self.left,
-                replacements=self._working,
+                replacements=[*self._working, *running],
                 is_restarted=False,
             )
         return self._known
@@ -171,7 +182,9 @@ class _Move:
             arrivals = [at for each in self._workloads for at in each.arrivals]
             if not arrivals:
                 return Timing(self._now, self._times)
-            self._now = min(arrivals)
+            self._now = min(
+                (*arrivals, *(each.runs_at for each in self._workloads if each.runs_at))
+            )
 
     def _take(self, turn: Turn, members: Sequence[_Workload]) -> None:
         count = turn.count

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Final
 
 from forecast.model.causes import with_period
 from forecast.model.fleet import Fleet
@@ -23,16 +22,11 @@ from hooks.rotation.move.retries import (
     returns_of_workloads,
     revision_blocks_until,
 )
+from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.state.halt import name_image
 from hooks.rotation.state.workloads import workloads_on
-
-_EVIDENCE: Final = {
-    Cause.REVISION: "moved Pods have failed only on the new nodes",
-    Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
-    Cause.UNKNOWN: "several workloads have failed when they were moved",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +46,7 @@ class PoolWait:
         if self.until is not None:
             sentences.append(
                 f"No further rotation starts before {local(self.until, UTC)}, because"
-                f" {_EVIDENCE[self.points_to]}."
+                f" {EVIDENCE_OF_RETURNS[self.points_to]}."
             )
         if self.blamed is not None:
             sentences.append(

@@ -240,8 +240,8 @@ def test_a_stopped_move_says_why_and_what_it_waits_for() -> None:
     assert shown["nextEdge"] == at("1m")
 
 
-@pytest.mark.parametrize(("host", "end"), [("new", "1m"), ("elsewhere", "2m")])
-def test_single_pods_move_together_once_the_scout_is_on_the_successor(host: str, end: str) -> None:
+@pytest.mark.parametrize(("host", "end"), [("new", "90s"), ("elsewhere", "2m")])
+def test_single_pods_overlap_once_the_scout_is_on_the_successor(host: str, end: str) -> None:
     def single(app: str, left: int) -> MovingWorkload:
         workload = Workload("shop", "ReplicaSet", f"{app}-5d8", 1)
         return MovingWorkload(workload, app, pods=1, left=left, limit=900, stake=Stake.OUTAGE)

@@ -29,7 +29,7 @@ def after_returns(
             NOW - ago,
             cause=CAUSE,
             successor="new",
-            failures=(FailedWorkload(name, cause),),
+            failures=(FailedWorkload(name, cause, is_rejected=cause is Cause.REVISION),),
             revision=Revision("ami-bad"),
             revision_gone=NOW - ago if is_gone else None,
         )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate, PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
@@ -20,16 +19,10 @@ from hooks.rotation.move.retries import (
     returns_of_workloads,
     revision_blocks_until,
 )
-from hooks.rotation.move.wording import return_advice
+from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS, return_advice
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.state.halt import name_image
-
-_BLAME: Final = {
-    Cause.REVISION: "moved Pods have failed only on the new nodes",
-    Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
-    Cause.UNKNOWN: "several workloads have failed when they were moved",
-}
 
 
 def move_is_permitted(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
@@ -55,7 +48,7 @@ def returns_allow_rotations(situation: PoolSituation) -> StartBlocker | None:
     if situation.now >= until:
         return None
     detail = (
-        f"No further rotation starts before {format_timestamp(until)}, because {_BLAME[cause]}."
+        f"No further rotation starts before {format_timestamp(until)}, because {EVIDENCE_OF_RETURNS[cause]}."
         f" {pool.returns.moves[-1].cause} {return_advice(pool.name)}"
     )
     return StartBlocker(Reason.REPEATED_RETURNS, until, detail)
@@ -71,7 +64,7 @@ def revision_is_not_at_fault(situation: PoolSituation, claim: Claim) -> StartBlo
     if situation.now >= until:
         return None
     detail = (
-        f"The node waits for another image or template, because {_BLAME[Cause.REVISION]}. The new image is"
+        f"The node waits for another image or template, because {EVIDENCE_OF_RETURNS[Cause.REVISION]}. The new image is"
         f" {name_image(latest.revision)}. {latest.cause} {return_advice(pool.name)}"
     )
     return StartBlocker(Reason.WAITING_AFTER_RETURN, until, detail)

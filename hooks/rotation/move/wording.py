@@ -3,14 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
+from typing import Final
 
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.reader import Reader, budgets_of
-from hooks.rotation.model.verdicts import Sign
+from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
+
+EVIDENCE_OF_RETURNS: Final = {
+    Cause.REVISION: "moved Pods have failed only on the new nodes",
+    Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
+    Cause.UNKNOWN: "several workloads have failed when they were moved",
+}
+"""Why returns concern the whole NodePool, as clauses that follow "because"."""
 
 
 def describe_wait(workloads: Sequence[Progress]) -> str:
