@@ -64,8 +64,8 @@ def revision_is_not_at_fault(situation: PoolSituation, claim: Claim) -> StartBlo
     if situation.now >= until:
         return None
     detail = (
-        f"The node waits for another image or template, because {EVIDENCE_OF_RETURNS[Cause.REVISION]}. The new image is"
-        f" {name_image(latest.revision)}. {latest.cause} {return_advice(pool.name)}"
+        f"The node waits for another image or template, because {EVIDENCE_OF_RETURNS[Cause.REVISION]}."
+        f" The new image is {name_image(latest.revision)}. {latest.cause} {return_advice(pool.name)}"
     )
     return StartBlocker(Reason.WAITING_AFTER_RETURN, until, detail)
 
