@@ -20,9 +20,9 @@ from tests.compatibility.moves import FIRING, SCOUTS, UNREACHABLE, Moving, move_
 from tests.compatibility.promise import broken
 from tests.compatibility.rotations import QUIET
 from tests.support.live import CLAIM, DEPLOYMENT, NODE, POD, POOL
-from tests.support.move_surroundings import OLD_NODE
 from tests.support.rollouts import SINGLE, restart_of
 from tests.support.surroundings import later
+from tests.support.way_back import OLD_NODE
 from tests.support.workloads import app_of, is_ready
 
 each = partial(releases.each, "moves.json")

@@ -16,7 +16,8 @@ from tests.support.live import NODE, POD
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.safety_journeys import BREAK_PODS, closes, one_node, unproven
 from tests.support.stage import Stage
-from tests.support.world import World
+from tests.support.surroundings import later
+from tests.support.world import NOW, World
 
 CLOSED, REOPENED = names.NODE_CLOSED, names.NODE_REOPENED
 
@@ -51,6 +52,10 @@ def is_protected(stage: Stage) -> bool:
     return names.DO_NOT_DISRUPT in stage.notes(stage.objects[NODE]["node-n0"])
 
 
+def is_a_minute_later(stage: Stage) -> bool:
+    return stage.now >= later(NOW, 60)
+
+
 JOURNEYS = {
     Journey(
         "the default policy waits",
@@ -58,11 +63,11 @@ JOURNEYS = {
         on(both(announced(CLOSED), is_protected), finish_job),
     ): [CLOSED],
     Journey(
-        "the protection ends with the Job",
+        "the protection outlasts the Job",
         cooling_down,
         (
             *on(both(announced(CLOSED), is_protected), finish_job),
-            *on(lambda stage: not is_protected(stage), freeze),
+            *on(both(is_a_minute_later, is_protected), freeze),
         ),
     ): [CLOSED, REOPENED],
     Journey("the Job finishes", busy, on(announced(CLOSED), finish_job)): [CLOSED],

@@ -34,7 +34,7 @@ from tests.support.stage import UPDATE
 EVICT, UNDO, CLOSE, REOPEN = "EvictPods", "UndoRestarts", "CloseNode", "ReopenNode"
 CAN = {
     Step.BEGIN_MOVE: {EVENT, CLAIM, PLACEHOLDER},
-    Step.MOVE_PODS: {CLAIM, FREEZE, CLOSE, REOPEN, EVICT, UPDATE},
+    Step.MOVE_PODS: {CLAIM, FREEZE, UNFREEZE, UNDO, CLOSE, REOPEN, EVICT, UPDATE},
     Step.GO_BACK: {CLAIM, CLOSE, UNFREEZE, UNDO, EVICT, UPDATE},
     Step.STOP_MOVE: {CLAIM, UNFREEZE, UNDO, REOPEN, UPDATE},
     Step.END_MOVE: {REAP, UNFREEZE, EVENT, CLAIM, UPDATE},
@@ -102,6 +102,9 @@ def test_an_undisturbed_journey_leaves_no_taint_cordon_or_restart(journey: Journ
     if names.RETURNS in (end["pool"] or {}):
         kept = {names.DO_NOT_DISRUPT, names.DO_NOT_DISRUPT_OWNED, names.SURGE_FOR, "label"}
         assert marks.pop("node-old") == kept
+        # Consolidation must not move the Pods again that have stayed on the failed move's successor.
+        if journey.name == "one of two workloads is sent back":
+            assert marks.pop("node-new") == kept
     assert not any(marks.values()), marks
     assert not any(names.MOVE in claim for claim in end["claims"].values())
     # A restart that has replaced its Pod is finished, and stays in the Pod template.

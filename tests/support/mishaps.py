@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import copy
 import json
+import math
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -240,7 +241,7 @@ class Run:
         lines: list[Any] = []
         try:
             with capture_logs() as lines:
-                return self.hook(json.dumps(request).encode(), deadline=0.0)
+                return self.hook(json.dumps(request).encode(), deadline=math.inf)
         except Died:
             # All lines come last in a pass: a dead process has written none.
             lines.clear()

@@ -126,6 +126,12 @@ def all_are_scheduled(stage: Stage) -> bool:
     return len(awaited) == 2 and all("nodeName" in pod["spec"] for pod in new)
 
 
+def web_has_moved(stage: Stage) -> bool:
+    """Return whether both Pods of ``web`` are Ready on the successor."""
+    pods = (pod for pod in stage.objects[POD].values() if app_of(pod) == "web")
+    return all(is_ready(pod) and pod["spec"]["nodeName"] == "node-new" for pod in pods)
+
+
 def is_awaited_on(app: str, node: str) -> Callable[[Stage], bool]:
     """Return the condition that the app's new Pod is on the Node, and that the move's record awaits it."""
 
@@ -252,16 +258,19 @@ MOVE_JOURNEYS: Final[dict[Journey, Outcome]] = {
     _journey(
         "one of two workloads is sent back",
         two_workloads,
-        *on(always, failing("web", "mail")),
-        *on(all_are_scheduled, failing("web")),
-        *on(lambda stage: is_ready(stage.objects[POD]["default/mail-of-old"]), wait(2)),
-    ): Outcome((STARTED, RETURNED), BOTH, (WEB, MAIL, WEB_BACK)),
+        *on(always, failing("mail")),
+        # Beside healthy Pods, a Pod gets three times recoveryTimeout.
+        *on(both(is_awaited_on("mail", "node-new"), web_has_moved), wait(4)),
+    ): Outcome((STARTED, RETURNED), BOTH, (WEB, WEB_2, MAIL, "mail-of-old from node-new")),
     _in_mid_move("a freeze", freeze): Outcome((STARTED, POSTPONED), OLD),
     _in_mid_move("an abort", abort): Outcome((STARTED, FAILED), OLD),
     _in_mid_move("a change to Surge", change_to_surge): Outcome(
         (STARTED, POSTPONED, COMPLETED), ()
     ),
     _in_mid_move("the policy is lost", delete_policy): Outcome((STARTED, LOST), BOTH),
+    _in_mid_move("no record and no policy", annotate(names.MOVE, None), delete_policy): Outcome(
+        (STARTED, LOST), BOTH
+    ),
     _in_mid_move("the NodePool is deleted", delete_pool): Outcome((STARTED,), BOTH),
     _in_mid_move("an invalid record", annotate(names.MOVE, "{")): Outcome((STARTED, FAILED), BOTH),
     _in_mid_move("no record", annotate(names.MOVE, None)): Outcome((STARTED, FAILED), BOTH),
@@ -271,7 +280,7 @@ MOVE_JOURNEYS: Final[dict[Journey, Outcome]] = {
     _in_mid_return("a freeze", freeze): Outcome((STARTED, RETURNED), OLD, (WEB, WEB_BACK)),
     _in_mid_return("an abort", abort): Outcome((STARTED, RETURNED), OLD, (WEB, WEB_BACK)),
     _in_mid_return("a change to Surge", change_to_surge): Outcome(
-        (STARTED, RETURNED, POSTPONED, COMPLETED), NEW, (WEB,)
+        (STARTED, RETURNED, COMPLETED), NEW, (WEB,)
     ),
     _in_mid_return("a wiped NodePool", wipe_pool): Outcome((STARTED, RETURNED), BOTH, (WEB,)),
     _journey(
@@ -295,10 +304,10 @@ MOVE_JOURNEYS: Final[dict[Journey, Outcome]] = {
         NO_DELETE,
         *on(DRAINING, failing("mail"), crash_mail),
         *on(state("moving"), failing()),
-    ): Outcome((STARTED, COMPLETED), NEW, (WEB, MAIL, WEB_2)),
+    ): Outcome((STARTED, COMPLETED), NEW, (WEB, WEB_2, MAIL)),
     # The long journeys come last, so that the syncs that they share with others are struck in a short one.
     _journey("a healthy move", two_workloads): Outcome(
-        (STARTED, COMPLETED), NEW, (WEB, MAIL, WEB_2)
+        (STARTED, COMPLETED), NEW, (WEB, WEB_2, MAIL)
     ),
     _journey("two rounds", two_rounds): Outcome((STARTED, STARTED, COMPLETED), NEW, (MAIL, WEB)),
     _journey(
@@ -312,7 +321,7 @@ MOVE_JOURNEYS: Final[dict[Journey, Outcome]] = {
     ),
     _journey(
         "a user uncordons the old node", two_workloads, *on(state("moving"), uncordon)
-    ): Outcome((STARTED, COMPLETED), NEW, (WEB, MAIL, WEB_2)),
+    ): Outcome((STARTED, COMPLETED), NEW, (WEB, WEB_2, MAIL)),
     _journey(
         "a second attempt after an undone restart",
         new_image_and_graceful_drain,

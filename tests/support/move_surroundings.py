@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from datetime import datetime
-from typing import Final
 
 from structlog.testing import capture_logs
 from typing_extensions import override
@@ -15,9 +14,8 @@ from tests.support.calls import settings_from
 from tests.support.live import DEPLOYMENT, NODE, POD, Json
 from tests.support.rollouts import SINGLE, restart_of, second_pod
 from tests.support.surroundings import Surroundings
+from tests.support.way_back import OLD_NODE
 from tests.support.workloads import app_of, is_ready, replace_evicted, set_ready
-
-OLD_NODE: Final = "node-old"
 
 
 class MoveSurroundings(Surroundings):

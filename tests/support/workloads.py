@@ -40,10 +40,18 @@ def set_ready(pod: Json, since: str | None) -> None:
     pod["status"]["conditions"] = [{"type": "Ready", **status}]
 
 
+def fail_to_pull(pod: Json) -> None:
+    """Make the Pod report that the registry does not answer."""
+    waiting = {"reason": "ImagePullBackOff", "message": "i/o timeout"}
+    name = pod["spec"]["containers"][0]["name"]
+    pod["status"]["containerStatuses"] = [{"name": name, "state": {"waiting": waiting}}]
+
+
 def recreate(pod: Json, node: str, now: str) -> None:
     """Turn an evicted Pod into its replacement on ``node``, which has the same name and is not Ready yet."""
     pod["spec"]["nodeName"] = node
     pod["metadata"]["creationTimestamp"] = now
+    pod["status"].pop("containerStatuses", None)
     set_ready(pod, None)
 
 
@@ -54,6 +62,7 @@ def replace_evicted(pod: Json, now: str) -> None:
     meta.pop("deletionTimestamp", None)
     meta.pop("deletionGracePeriodSeconds", None)
     pod["spec"].pop("nodeName", None)
+    pod["status"].pop("containerStatuses", None)
     set_ready(pod, None)
 
 

@@ -1,0 +1,226 @@
+"""A stop before any sync of a move keeps the way back, even if a fault then strikes at any write.
+
+tests/support/stopped_moves.py judges each sync. Of the syncs that make the same writes while the Pods are in
+the same places, only one is struck; ``NODEROTATION_CRASH_POINTS=all`` strikes every sync.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+import math
+from collections.abc import Callable
+from itertools import product
+
+import pytest
+from structlog.testing import capture_logs
+
+from hooks import names
+from hooks.rotation.move_context import MovingRotation
+from hooks.rotation.steps import way_back
+from tests.rotation.test_crash_points import EVERY
+from tests.support.happenings import abort, delete_policy, freeze, thaw, unabort
+from tests.support.live import CLAIM, NODE, Json
+from tests.support.mishaps import Fault
+from tests.support.stopped_moves import COURSES, JudgedMove, before_each_sync
+from tests.support.way_back import HOLD_WHILE, OLD_NODE, is_protected, time_between
+from tests.support.workloads import app_of, is_ready
+
+
+def change_strategy(move: JudgedMove) -> None:
+    policy = move.run.cluster.policies["api"]
+    policy["spec"]["strategy"] = "Surge"
+    move.run.cluster.touch(policy)
+
+
+STOPS: dict[str, Callable[[JudgedMove], None]] = {
+    "freeze": lambda move: freeze(move.run),
+    "abort": lambda move: abort(move.run),
+    # The hook server has no Prometheus, so the query fails without a connection. That is a hold too.
+    "hold": lambda move: move.amend_safety(HOLD_WHILE),
+    "strategy": change_strategy,
+    "no policy": lambda move: delete_policy(move.run),
+}
+every_stop = pytest.mark.parametrize("stop", STOPS)
+every_course = pytest.mark.parametrize("course", COURSES)
+
+
+def places(move: JudgedMove) -> tuple[tuple[str | None, bool], ...]:
+    return tuple((pod["spec"].get("nodeName"), is_ready(pod)) for pod in move.pods)
+
+
+def assert_nothing_is_left(move: JudgedMove) -> None:
+    for _ in range(3):
+        move.sync()
+    cluster = move.run.cluster
+    assert all(map(is_ready, move.pods))
+    assert names.ACTIVE_ROTATION not in cluster.notes()
+    assert is_protected(cluster.objects[NODE][OLD_NODE]) is (names.RETURNS in cluster.notes())
+
+
+def stop_before_each_sync(course: str, stop: str) -> None:
+    for move in before_each_sync(course):
+        STOPS[stop](move)
+        move.finish()
+        # With Surge, the next rotation begins at once.
+        if stop != "strategy":
+            assert_nothing_is_left(move)
+
+
+@pytest.mark.parametrize(
+    ("course", "returned"),
+    [
+        ("a healthy move", []),
+        ("a canary", []),
+        ("a failing scout", ["web-of-old from node-new"]),
+        ("a failure after the scout", ["mail-of-old from node-new"]),
+    ],
+)
+def test_a_move_that_nothing_stops_takes_its_course(course: str, returned: list[str]) -> None:
+    *_, move = before_each_sync(course)
+    move.finish()
+    assert [each for each in move.run.cluster.evicted if OLD_NODE not in each] == returned
+    assert move.has_old_node is bool(returned)
+
+
+@pytest.mark.slow_except("a canary-hold", "a failing scout-abort")
+@every_stop
+@every_course
+def test_a_stop_before_any_sync_keeps_the_way_back(course: str, stop: str) -> None:
+    stop_before_each_sync(course, stop)
+
+
+@pytest.mark.slow_except("a healthy move-freeze")
+@every_stop
+@every_course
+def test_a_stop_is_final_although_its_reason_ends_at_once(course: str, stop: str) -> None:
+    for move in before_each_sync(course):
+        cluster = move.run.cluster
+        policy = copy.deepcopy(cluster.policies["api"])
+        STOPS[stop](move)
+        while move.is_moving and not move.has_stopped:
+            move.sync()
+        thaw(move.run)
+        unabort(move.run)
+        cluster.policies["api"] = policy
+        cluster.touch(policy)
+        move.finish()
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1800)
+@every_stop
+@every_course
+def test_a_fault_at_any_write_after_a_stop_keeps_the_way_back(course: str, stop: str) -> None:
+    seen: set[object] = set()
+    for move in before_each_sync(course):
+        STOPS[stop](move)
+        for before, writes in move.steps():
+            assert move.run.striking is not None
+            what = (places(before), *(kind for kind, _ in move.run.striking.seen))
+            if what in seen and not EVERY:
+                continue
+            seen.add(what)
+            for strike in product(range(writes), Fault):
+                struck = before.fork()
+                struck.sync(strike)
+                struck.finish()
+
+
+@pytest.mark.parametrize(
+    ("where", "name", "instead", "complaint"),
+    [
+        (MovingRotation, "_must_keep_way_back", lambda _: False, "given up too early"),
+        (MovingRotation, "_is_canary", False, "given up too early"),
+        (way_back, "uncordon_old_node", lambda _: (), "still cordoned"),
+    ],
+    ids=["no wait", "no soak", "no uncordon"],
+)
+def test_an_injected_bug_is_found(
+    where: object, name: str, instead: object, complaint: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # The undisturbed move is cached, and must not have the bug.
+    before_each_sync("a canary")
+    monkeypatch.setattr(where, name, instead)
+    with pytest.raises(AssertionError, match=complaint):
+        stop_before_each_sync("a canary", "freeze")
+
+
+# --- Forged requests. ---
+
+
+def _pool_notes(request: Json) -> Json:
+    notes: Json = request["object"]["metadata"]["annotations"]
+    return notes
+
+
+def _claim_notes(request: Json) -> Json:
+    notes: Json = request["related"][names.NODECLAIM_GROUP]["old"]["metadata"]["annotations"]
+    return notes
+
+
+FORGERIES: dict[str, Callable[[Json], object]] = {
+    "an abort": lambda request: _pool_notes(request).update({names.ABORT: "old"}),
+    "no freeze": lambda request: _pool_notes(request).pop(names.FREEZE, None),
+    "no decision": lambda request: _pool_notes(request).pop(names.ACTIVE_ROTATION_STATE, None),
+    "no record": lambda request: _claim_notes(request).pop(names.MOVE),
+    "a complete move": lambda request: _claim_notes(request).update({names.STATE: "draining"}),
+    "no policy": lambda request: request["related"][names.ROTATIONPOLICY_GROUP].clear(),
+}
+
+
+def send(move: JudgedMove, forge: Callable[[Json], object]) -> set[str]:
+    """Send a changed request three times, apply no response, and return all evictions and deletions."""
+    cluster = move.run.cluster
+    request = cluster.request()
+    assert request is not None
+    forge(request)
+    for _ in range(3):
+        move.run.fresh()
+        with capture_logs():
+            move.run.hook(json.dumps(request).encode(), deadline=math.inf)
+    claims = cluster.objects[CLAIM]
+    kept = {name for name, claim in claims.items() if "deletionTimestamp" not in claim["metadata"]}
+    return {*cluster.evicted, *({"old", "new"} - kept)}
+
+
+@pytest.mark.slow_except("a failing scout-an abort", "a canary-a complete move")
+@pytest.mark.parametrize("forgery", FORGERIES)
+@every_course
+def test_a_forged_request_evicts_and_deletes_nothing_that_was_not_due(
+    course: str, forgery: str
+) -> None:
+    for move in before_each_sync(course):
+        frozen = move.fork()
+        freeze(frozen.run)
+        for each in (move, frozen):
+            due = send(each.fork(), lambda _: None)
+            assert send(each, FORGERIES[forgery]) <= due
+
+
+@pytest.mark.xfail(reason="No guard reads the policy from the API server.", raises=AssertionError)
+def test_a_forged_policy_does_not_shorten_the_soak() -> None:
+    def without_soak(request: Json) -> None:
+        request["related"][names.ROTATIONPOLICY_GROUP]["api"]["spec"]["safety"]["canarySoak"] = "0s"
+
+    moves = before_each_sync("a canary")
+    soaking = next(move for move in moves if set(places(move)) == {("node-new", True)})
+    assert "old" not in send(soaking, without_soak)
+
+
+def seconds_until_the_return(move: JudgedMove) -> float:
+    began = move.run.cluster.now
+    move.finish()
+    back = max(pod["metadata"]["creationTimestamp"] for pod in move.pods if app_of(pod) == "web")
+    return time_between(began, back).total_seconds()
+
+
+def test_only_a_real_abort_sends_a_failing_pod_back_at_once() -> None:
+    moves = before_each_sync("a failing scout")
+    usual = next(move for move in moves if "ImagePullBackOff" in str(move.pods))
+    forged = usual.fork()
+    send(forged, FORGERIES["an abort"])
+    real = usual.fork()
+    abort(real.run)
+    assert seconds_until_the_return(real) < 10
+    assert seconds_until_the_return(forged) > 50
