@@ -1,0 +1,83 @@
+"""A move does not go on after a pause that its request lacks, or beside a scout that keeps crashing."""
+
+from __future__ import annotations
+
+import json
+import math
+
+import pytest
+
+from hooks import names
+from tests.support.live import NODE, Json
+from tests.support.stopped_moves import JudgedMove, before_each_sync
+from tests.support.surroundings import later
+from tests.support.way_back import OLD_NODE
+from tests.support.workloads import is_ready
+from tests.support.world import NOW
+
+PAUSES = {
+    names.HOLD: json.dumps({"name": "outage", "since": NOW, "at": NOW, "series": "up"}),
+    names.FREEZE: "2026-11-30T20:00:00Z",
+    names.ABORT: "old",
+}
+
+
+def evictions_of_stale_sync(move: JudgedMove, annotations: dict[str, str]) -> tuple[str, ...]:
+    """Return what a sync evicts if the NodePool has annotations that the request does not show yet."""
+    run = move.run.fork()
+    request = run.cluster.request()
+    run.cluster.notes().update(annotations)
+    run.cluster.touch(run.cluster.pool)
+    run.hook(json.dumps(request).encode(), deadline=math.inf)
+    return run.cluster.evicted[len(move.run.cluster.evicted) :]
+
+
+@pytest.mark.parametrize("key", PAUSES)
+@pytest.mark.parametrize(
+    ("eviction", "is_refused"),
+    [("web-of-old from node-old", True), ("web-of-old from node-new", False)],
+    ids=["scout", "return"],
+)
+def test_a_pause_that_is_newer_than_the_request_blocks_all_but_a_return(
+    key: str, eviction: str, *, is_refused: bool
+) -> None:
+    moves = before_each_sync("a failing scout")
+    move = next(each for each in moves if eviction in evictions_of_stale_sync(each, {}))
+    evicted = evictions_of_stale_sync(move, {key: PAUSES[key]})
+    assert evicted == (() if is_refused else (eviction,))
+
+
+def ready_scouts(move: JudgedMove) -> list[Json]:
+    return [pod for pod in move.pods if is_ready(pod) and pod["spec"]["nodeName"] != OLD_NODE]
+
+
+def restart_after_a_crash(pod: Json, now: str) -> None:
+    crash = {"exitCode": 137, "startedAt": pod["metadata"]["creationTimestamp"], "finishedAt": now}
+    pod["status"]["containerStatuses"] = [
+        {
+            "name": pod["spec"]["containers"][0]["name"],
+            "restartCount": 2,
+            "state": {"running": {"startedAt": now}},
+            "lastState": {"terminated": crash},
+        }
+    ]
+
+
+@pytest.mark.parametrize("is_crashing", [True, False], ids=["crashing", "healthy"])
+@pytest.mark.parametrize("course", ["a healthy move", "a canary"])
+def test_a_ready_scout_has_arrived_only_if_it_is_not_crashing(
+    course: str, *, is_crashing: bool
+) -> None:
+    move = next(filter(ready_scouts, before_each_sync(course)))
+    cluster = move.run.cluster
+    (scout,) = ready_scouts(move)
+    if is_crashing:
+        cluster.now = later(cluster.now, 20)
+        restart_after_a_crash(scout, cluster.now)
+        cluster.touch(scout)
+    for _ in range(3):
+        move.run.round()
+    labels = cluster.objects[NODE][OLD_NODE]["metadata"]["labels"]
+    assert (len(cluster.evicted) == 1) is is_crashing
+    # The closed successor also blocks evictions, so only this label depends on the arrival alone.
+    assert (names.EXCLUDE_FROM_LOAD_BALANCERS not in labels) is is_crashing
