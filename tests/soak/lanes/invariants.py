@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing_extensions import override
 
 from hooks import names
-from simulator.verdict.budgets import budgets_kept
+from simulator.verdict.budgets import budgets_kept, is_sent_away
 from simulator.verdict.case import Case
 from simulator.verdict.checks import violations
 from simulator.verdict.convergence import comes_to_rest
@@ -25,6 +25,8 @@ from simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from simulator.verdict.order import cooldown_kept
 from simulator.verdict.policies import specs_over
 from simulator.verdict.queries import (
+    DO_NOT_DISRUPT,
+    MOVE,
     POOL_LABEL,
     STATE,
     World,
@@ -37,7 +39,9 @@ from simulator.verdict.queries import (
     label,
     lane_key,
     node_of,
+    record_in,
 )
+from simulator.verdict.recovery import Workload, pods_wanted, workload_of
 from simulator.verdict.windows import inside_the_windows
 from simulator.verdict.workloads import one_rotation_per_workload, replacement_first, workloads_on
 from tests.soak.lanes.operators import Operators
@@ -98,6 +102,54 @@ def only_spare_nodes_are_reaped(case: Case) -> list[str]:
     return found
 
 
+def stops_keep_the_way_back(case: Case) -> list[str]:
+    """Check that a stopped move protects its old node until each Pod that has left it has a replacement.
+
+    A replacement must have become Ready, or be on the old node. ``kept_after_a_return`` judges the returns.
+    """
+    found = []
+    awaited: dict[str, list[Workload | None]] = {}
+    for moment in case.moments():
+        change = moment.change
+        moving = _nodes_in_a_move(moment.world, case.pool)
+        awaited = {node: awaited.get(node, []) for node in moving}
+        if change.kind == "Pod":
+            _follow_pod(moment, awaited)
+        is_needed = change.kind == "Node" and awaited.get(change.name)
+        if is_needed and annotation(change.object, DO_NOT_DISRUPT) != "true":
+            found.append(f"Node {change.name} lost do-not-disrupt while a moved Pod was missing")
+    return found
+
+
+def _nodes_in_a_move(world: World, pool: str) -> list[str]:
+    claims = (one for one in world["NodeClaim"].values() if label(one, POOL_LABEL) == pool)
+    moving = (one for one in claims if annotation(one, MOVE) and not is_leaving(one))
+    return [node_of(one) or "" for one in moving if not is_going_back(one)]
+
+
+def _follow_pod(moment: Moment, awaited: dict[str, list[Workload | None]]) -> None:
+    """Update ``awaited``, which lists for each old Node the workload of each Pod that is not yet replaced."""
+    pod = moment.change.object
+    workload = workload_of(pod)
+    host = pod["spec"].get("nodeName")
+    was_ready = moment.before is not None and is_ready(moment.before)
+    for node, workloads in awaited.items():
+        has_arrived = is_ready(pod) or (host == node and not is_leaving(pod))
+        if was_ready and host == node and _leaves_a_gap(moment):
+            workloads.append(workload)
+        elif has_arrived and not was_ready and workload in workloads:
+            workloads.remove(workload)
+
+
+def _leaves_a_gap(moment: Moment) -> bool:
+    """Return whether a Pod is sent away, and no rollout has started its replacement first."""
+    workload = workload_of(moment.change.object)
+    if workload is None or not is_sent_away(moment):
+        return False
+    ready = [pod for pod in moment.world["Pod"].values() if is_ready(pod)]
+    return list(map(workload_of, ready)).count(workload) < pods_wanted(moment.world, workload)
+
+
 def evictions_are_allowed(changes: Sequence[Change], evictions: Collection[int]) -> list[str]:
     """Check that noderotation evicts only the Pods of a move that no user has stopped, or failed Pods.
 
@@ -122,8 +174,8 @@ def _why_not_evictable(world: World, pod: Object) -> str:
     claim = next((one for one in moving if node_of(one) == pod["spec"].get("nodeName")), None)
     if claim is None:
         return "its node was not being moved"
-    if is_going_back(claim):
-        return "the move had gone back"
+    if is_going_back(claim) or "stopped" in record_in(annotation(claim, MOVE)):
+        return "the move had stopped or gone back"
     name = claim["metadata"]["name"]
     pool = world["NodePool"].get(("", label(claim, POOL_LABEL) or ""))
     lanes = {anchor: lane for lane, anchor in anchors(pool).items()}
@@ -155,6 +207,7 @@ INVARIANTS = (
     moved_with_care,
     replaced_before_the_delete,
     kept_after_a_return,
+    stops_keep_the_way_back,
 )
 _BESIDE = "are being deleted at once"
 """Nodes that are reaped or deleted by hand leave beside the candidates."""

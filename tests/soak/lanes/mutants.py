@@ -24,6 +24,12 @@ BROKEN_MOVES = (
         "pool.pause_reason(write.now)",
         "None",
     ),
+    _without(
+        "a stop keeps the way back",
+        "stops_keep_the_way_back",
+        "rotation/move_context",
+        " or self._must_keep_way_back()",
+    ),
 )
 """The mutants that only a storm with the MoveFirst strategy can find."""
 BROKEN_PROMISES = (
