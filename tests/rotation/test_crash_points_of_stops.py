@@ -22,6 +22,7 @@ from tests.rotation.test_crash_points import EVERY
 from tests.support.happenings import abort, delete_policy, freeze, thaw, unabort
 from tests.support.live import CLAIM, NODE, Json
 from tests.support.mishaps import Fault
+from tests.support.move_journeys import annotate, crash_mail
 from tests.support.stopped_moves import COURSES, JudgedMove, before_each_sync
 from tests.support.way_back import HOLD_WHILE, OLD_NODE, is_protected, time_between
 from tests.support.workloads import app_of, is_ready
@@ -125,6 +126,19 @@ def test_a_fault_at_any_write_after_a_stop_keeps_the_way_back(course: str, stop:
                 struck = before.fork()
                 struck.sync(strike)
                 struck.finish()
+
+
+@every_stop
+def test_a_stop_after_a_crash_just_before_the_delete_keeps_the_way_back(stop: str) -> None:
+    *_, move = before_each_sync("a healthy move")
+    annotate(names.STATE, "draining")(move.run)
+    move.run.around.failing = frozenset({"mail"})
+    crash_mail(move.run)
+    STOPS[stop](move)
+    # This sync only cancels the delete, and leaves the cordon to the next one.
+    move.run.round()
+    move.finish()
+    assert move.run.cluster.evicted[-1] == "mail-of-old from node-new"
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from hooks import names
 from hooks.rotation.checks.pre_delete import created_during_attempt
 from hooks.rotation.cleanup.unused_nodes import unused_node_deletions
 from hooks.rotation.context import Rotation, View
@@ -123,6 +124,15 @@ def governance_lost(rotation: Rotation) -> Decision:
     """Roll back the rotation, because no valid RotationPolicy applies to the NodePool any more."""
     claim = rotation.claim
     view = rotation.view
+    if claim.state is ClaimState.DRAINING and claim.move is not None:
+        # A moved Pod may have failed just before the deletion, so the move must end in its own way.
+        return Decision(
+            Step.GOVERNANCE_LOST,
+            Reason.WITHDRAWING,
+            claim=claim.name,
+            writes=(rotation.patch({names.STATE: ClaimState.MOVING}),),
+            resync_after=SHORT_RESYNC_DELAY,
+        )
     has_new_node = any(
         created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
     )
