@@ -20,6 +20,7 @@ from tests.support.happenings import (
     OVER,
     abort,
     always,
+    announced,
     both,
     delete_policy,
     delete_pool,
@@ -264,9 +265,14 @@ MOVE_JOURNEYS: Final[dict[Journey, Outcome]] = {
     ): Outcome((STARTED, RETURNED), BOTH, (WEB, WEB_2, MAIL, "mail-of-old from node-new")),
     _in_mid_move("a freeze", freeze): Outcome((STARTED, POSTPONED), OLD),
     _in_mid_move("an abort", abort): Outcome((STARTED, FAILED), OLD),
-    _in_mid_move("a change to Surge", change_to_surge): Outcome(
-        (STARTED, POSTPONED, COMPLETED), ()
-    ),
+    _journey(
+        "a change to Surge in mid-move",
+        new_image_and_graceful_drain,
+        *on(always, failing(SINGLE)),
+        # A Pod that could start at once would race with the sync that undoes its restart.
+        *on(scout_is_starting, change_to_surge, failing(SINGLE)),
+        *on(announced(POSTPONED), failing()),
+    ): Outcome((STARTED, POSTPONED, COMPLETED), ()),
     _in_mid_move("the policy is lost", delete_policy): Outcome((STARTED, LOST), BOTH),
     _in_mid_move("no record and no policy", annotate(names.MOVE, None), delete_policy): Outcome(
         (STARTED, LOST), BOTH

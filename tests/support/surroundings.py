@@ -216,7 +216,7 @@ class Surroundings:
     def _pool_goes(self) -> None:
         """A NodePool that is deleted goes once its Nodes bear no marks, with what it owns."""
         pool = self.cluster.pool
-        marked = any(names.SURGE_FOR in self.cluster.notes(n)
+        marked = any({names.SURGE_FOR, names.CLOSED_FOR} & self.cluster.notes(n).keys()
                      for n in self.cluster.objects[NODE].values())  # fmt: skip
         if not pool or "deletionTimestamp" not in pool["metadata"] or marked:
             return
