@@ -239,7 +239,7 @@ class Applier:
 
     def _evict_pods(self, write: EvictPods) -> Reason | None:
         evicted = 0
-        for namespace, name, uid in write.pods:
+        for namespace, name, uid, was_ready in write.pods:
             claim = self._reader.claim(write.claim)
             refusal = eviction_guard(write, self._reader.pool(write.pool), claim)
             if refusal is not None or claim is None:
@@ -247,6 +247,9 @@ class Applier:
             pod = parse_optional(parse_pod, f"Pod {name}", self._api.get_pod(namespace, name))
             # The Pods were counted with this one as it was, so no sibling may go in its place.
             if pod is None or not may_evict(write, claim.node_name, uid, pod):
+                return None
+            # A hung Pod that has just recovered was not counted, so nothing would await its replacement.
+            if pod.ready and not was_ready:
                 return None
             try:
                 with _writing("create", "an Eviction for Pod", pod.key):

@@ -170,6 +170,7 @@ class PodToEvict(NamedTuple):
     namespace: str
     name: str
     uid: str
+    was_ready: bool
 
 
 @dataclass(frozen=True, slots=True)

@@ -198,7 +198,7 @@ def evict(
     if not pods:
         return ()
     claim = rotation.claim
-    candidates = tuple(PodToEvict(pod.namespace, pod.name, pod.uid) for pod in pods)
+    candidates = tuple(PodToEvict(pod.namespace, pod.name, pod.uid, pod.ready) for pod in pods)
     return (
         EvictPods(
             rotation.pool.name,
