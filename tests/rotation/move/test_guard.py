@@ -1,4 +1,4 @@
-"""A move does not go on after a pause that its request lacks, or beside a scout that keeps crashing."""
+"""A move does not go on after a late pause, beside a crashing scout, or with a closed successor."""
 
 from __future__ import annotations
 
@@ -81,3 +81,16 @@ def test_a_ready_scout_has_arrived_only_if_it_is_not_crashing(
     assert (len(cluster.evicted) == 1) is is_crashing
     # The closed successor also blocks evictions, so only this label depends on the arrival alone.
     assert (names.EXCLUDE_FROM_LOAD_BALANCERS not in labels) is is_crashing
+
+
+def test_the_successor_is_reopened_before_the_old_node_is_deleted() -> None:
+    def is_closed(move: JudgedMove) -> bool:
+        return bool(move.run.cluster.objects[NODE]["node-new"]["spec"].get("taints"))
+
+    move = next(filter(is_closed, before_each_sync("a failure after the scout")))
+    # The registry answers again, and the last Pod starts.
+    move.run.around.failing = frozenset()
+    move.run.around.act()
+    *_, (before_the_delete, _) = move.steps()
+    assert not move.has_old_node
+    assert not is_closed(before_the_delete)
