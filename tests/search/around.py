@@ -46,6 +46,8 @@ class Rules(NamedTuple):
     suspended: Thing
     other_strategies: tuple[Thing, ...] = ()
     """Only a search that has these also damages the records of a move, and forges requests."""
+    on_hold: Thing | None = None
+    """The policy with a query that holds."""
 
 
 class Move(NamedTuple):
@@ -278,12 +280,14 @@ def rules(**spec: Any) -> Rules:
 
 
 def _policy(state: State, rules: Rules) -> Iterator[Move]:
-    normal, suspended, other_strategies = rules
+    normal, suspended, other_strategies, on_hold = rules
     if state.policy is not normal:
         yield Move("the policy is as it was", 0, partial(state._replace, policy=normal))
     else:
         yield Move("the policy is deleted", 1, partial(state._replace, policy=None))
         yield Move("the policy is suspended", 1, partial(state._replace, policy=suspended))
+        if on_hold is not None:
+            yield Move("a query holds", 1, partial(state._replace, policy=on_hold))
         for other in other_strategies:
             name = f"the strategy becomes {other.obj['spec']['strategy']}"
             yield Move(name, 1, partial(state._replace, policy=other))
@@ -294,6 +298,7 @@ def _damages(state: State, pool: Thing) -> Iterator[Move]:
     claim = find(state.claims, "old")
     if claim is None or claim.deleting or claim.note(names.MOVE) is None:
         return
+    state = state._replace(move=state.move._replace(is_damaged=True))
     for key in (names.MOVE, names.STATE):
         for word, value in (("removed", None), ("garbled", "?")):
             claims = put(state.claims, noted(claim, ((key, value),)))

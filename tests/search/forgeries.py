@@ -23,11 +23,14 @@ def forgeries(state: State) -> Iterator[tuple[str, Groups, Thing]]:
         (names.ACTIVE_ROTATION_UID, claim.uid),
         (names.ACTIVE_ROTATION_STATE, "draining"),
         (names.FREEZE, None),
+        (names.HOLD, None),
         (names.ABORT, None),
     )
     request = shown(state)
     moves_first = noted(state.pool, (*decided, (names.MOVES_FIRST, names.TRUE)))
     yield "a move is decided", request._replace(pool=moves_first), _with(state.policy, "MoveFirst")
+    aborted = noted(moves_first, ((names.ABORT, claim.name),))
+    yield "the move is aborted", request._replace(pool=aborted), _with(state.policy, "MoveFirst")
     surge = noted(state.pool, (*decided, (names.MOVES_FIRST, None)))
     claims = put(state.claims, noted(claim, ((names.MOVE, None),)))
     yield (

@@ -28,6 +28,7 @@ from hooks.cluster.resources import (
     PODDISRUPTIONBUDGETS,
     PODS,
     REPLICASETS,
+    SERVICES,
     Resource,
 )
 from hooks.rotation.model.nodepool import Pool
@@ -173,7 +174,9 @@ class Hands:
             return [pool.obj for pool in [self.whole("pool")] if pool is not None]
         if kind is EVENTS:
             return []
-        assert kind in {DAEMONSETS, PODS} or (kind is PODDISRUPTIONBUDGETS and namespace)
+        assert kind in {DAEMONSETS, PODS} or (
+            kind in {PODDISRUPTIONBUDGETS, SERVICES} and namespace
+        )
         assert not fields or kind.plural == POD
         return []
 

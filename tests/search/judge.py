@@ -74,6 +74,7 @@ def deleted(state: State, job: Job, claim: Thing) -> State:
     )
     expect(holds=claim.note(names.STATE) == "draining", promise="S1: deleted without being taken")
     expect(holds=pool.note(names.FREEZE) is None, promise="S1: deleted under a freeze")
+    expect(holds=pool.note(names.HOLD) is None, promise="S1: deleted under a hold")
     expect(holds=pool.note(lane + names.ABORT) != claim.name, promise="S1: deleted though aborted")
     _may_do_without(state, job.write, claim, lane)
     living = [one for one in state.claims if one.uid in state.ours - {claim.uid}]

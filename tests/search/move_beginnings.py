@@ -7,17 +7,20 @@ from functools import cache
 from typing import Final
 
 from hooks import names
+from tests.search.apps import unready
 from tests.search.around import Rules, helpful, rules
 from tests.search.beginnings import state_of
 from tests.search.clock import in_next_phase
 from tests.search.explore import Beginning
+from tests.search.move_judge import record_of
 from tests.search.rest import core, whole_pass
-from tests.search.state import State, find
-from tests.search.things import thing
+from tests.search.state import State, find, put
+from tests.search.things import changed, thing
 from tests.support import scene
 from tests.support.live import DEPLOYMENT, Json
 from tests.support.rollouts import SINGLE, only_pod
-from tests.support.workloads import app_of, give_old_image, replica, sibling
+from tests.support.way_back import HOLD_WHILE
+from tests.support.workloads import app_of, fail_to_pull, give_old_image, replica, sibling
 from tests.support.world import template
 
 SAFETY: Final = {"recoveryTimeout": "4m", "canarySoak": "5m"}
@@ -32,7 +35,8 @@ def _rules(strategy: str) -> Rules:
 
     others = (name for name in ("MoveFirst", "Surge", "Recreate") if name != strategy)
     return with_strategy(strategy)._replace(
-        other_strategies=tuple(with_strategy(name).normal for name in others)
+        other_strategies=tuple(with_strategy(name).normal for name in others),
+        on_hold=rules(safety=SAFETY | HOLD_WHILE, cooldownAfter="0s", strategy=strategy).normal,
     )
 
 
@@ -75,6 +79,18 @@ def _with_late_scout(policies: Rules, *pods: Json) -> State:
     return in_next_phase(_until(state._replace(has_bad_image=True), _successor_is_closed))
 
 
+def _with_failing_scout(policies: Rules, *pods: Json) -> State:
+    """Return a state in which the scout reports an error, and still has time to recover."""
+    state = _successor_is_up(policies, *pods, has_new_image=True)
+    state = _until(state._replace(has_bad_image=True), _successor_is_closed)
+    (scout,) = unready(state)
+    return state._replace(apps=put(state.apps, changed(scout, fail_to_pull)))
+
+
+def _is_soaking(state: State) -> bool:
+    return "recovered" in record_of(find(state.claims, "old"))
+
+
 @cache
 def move_beginnings() -> tuple[Beginning, ...]:
     """Return all beginnings about moves."""
@@ -82,7 +98,10 @@ def move_beginnings() -> tuple[Beginning, ...]:
     cart, mail = replica("cart", "old"), replica("mail", "old")
     replicas = _successor_is_up(move_first, cart, sibling(replica("cart", "old")))
     scouts = _successor_is_up(move_first, cart, mail, has_new_image=True)
+    canary = _successor_is_up(move_first, cart, has_new_image=True)
     return (
+        Beginning("a canary soaks", _until(canary, _is_soaking), move_first),
+        Beginning("a scout is failing", _with_failing_scout(move_first, cart, mail), move_first),
         Beginning("a move is decided", _until(replicas, _is_decided), move_first),
         Beginning("a scout is starting", _until(scouts, _successor_is_closed), move_first),
         Beginning("a scout is late", _with_late_scout(move_first, cart, mail), move_first),

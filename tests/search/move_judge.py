@@ -20,11 +20,12 @@ from tests.search.state import Job, MoveFacts, State, find
 from tests.search.things import Thing
 from tests.support.live import Json
 from tests.support.rollouts import SINGLE, traces_of_restart
+from tests.support.way_back import OLD_NODE
 from tests.support.workloads import app_of, is_ready
 
 OLD: Final = "old"
-OLD_NODE: Final = "node-old"
-"""Only this Node has Pods to move."""
+"""Only this NodeClaim has Pods to move."""
+_SCOUT_GOES_ALONE: Final = "move: a second Pod left before the scout was Ready"
 
 
 def record_of(claim: Thing | None) -> Json:
@@ -45,7 +46,6 @@ def decided(state: State, jobs: Iterable[Job]) -> None:
     for job in jobs:
         if not isinstance(job.write, EvictPods):
             continue
-        expect(holds=_moves_first(state), promise="move: evicted under another strategy")
         for planned in job.write.pods:
             pod = find(state.apps, planned.name)
             assert pod is not None
@@ -58,6 +58,10 @@ def _successor(state: State) -> Thing | None:
 
 
 def _may_leave(state: State, pod: Thing) -> None:
+    expect(holds=_moves_first(state), promise="move: evicted under another strategy")
+    assert state.policy is not None
+    is_held = "holdWhile" in state.policy.obj["spec"]["safety"]
+    expect(holds=not is_held, promise="move: evicted although a query holds")
     successor = _successor(state)
     is_up = successor is not None and ready(successor) and not successor.obj["spec"].get("taints")
     expect(holds=is_up, promise="move: evicted while the successor takes no Pods")
@@ -80,7 +84,9 @@ def evicted(state: State, pod: Thing) -> State:
     state = after_eviction(state, pod)
     if not is_denied(pod):
         facts = facts._replace(replaced=facts.replaced | {pod.name})
-    return state._replace(move=facts, unproven=state.unproven or _changes_image(state))
+        if is_ready(pod.obj):
+            facts = facts._replace(had_worked=facts.had_worked | {pod.name}, needs_way_back=True)
+    return state._replace(move=facts, unproven=state.unproven or changes_image(state))
 
 
 def _is_decided(pool: Thing | None, claim: Thing | None) -> bool:
@@ -97,8 +103,9 @@ def _is_decided(pool: Thing | None, claim: Thing | None) -> bool:
 
 def _leaves_the_old_node(state: State, pool: Thing, pod: Thing) -> None:
     expect(holds=pool.note(names.FREEZE) is None, promise="move: evicted under a freeze")
+    expect(holds=pool.note(names.HOLD) is None, promise="move: evicted under a hold")
     expect(holds=pool.note(names.ABORT) != OLD, promise="move: evicted after an abort")
-    expect(holds=not state.move.is_over, promise="move: evicted after the move had turned back")
+    expect(holds=not state.move.is_over, promise="move: evicted after the move had stopped")
     _keeps_the_pace(state, pod)
 
 
@@ -108,17 +115,20 @@ def _keeps_the_pace(state: State, pod: Thing) -> None:
     # No workload has eight Pods, of which two could be missing.
     is_in_pace = app_of(pod.obj) not in awaited or is_denied(pod)
     expect(holds=is_in_pace, promise="move: two Pods of a workload are missing")
+    # Every move has a scout.
+    if not any(node_of(each) != OLD_NODE and ready_at(each) for each in state.apps):
+        expect(holds=awaited <= {app_of(pod.obj)}, promise=_SCOUT_GOES_ALONE)
     # Any workload on a new node shows that the image works.
     arrived = [
         each for each in state.apps if node_of(each).startswith("node-new") and ready_at(each)
     ]
-    if _changes_image(state) and not arrived and not state.lived_on:
+    if changes_image(state) and not arrived and not state.lived_on:
         is_alone = awaited <= {app_of(pod.obj)}
-        expect(holds=is_alone, promise="move: a second Pod left before the scout was Ready")
+        expect(holds=is_alone, promise=_SCOUT_GOES_ALONE)
 
 
-def _changes_image(state: State) -> bool:
-    # New nodes report no image.
+def changes_image(state: State) -> bool:
+    """Return whether the old node has another image than new nodes, which report none."""
     claim = find(state.claims, OLD)
     return claim is not None and "imageID" in claim.obj["status"]
 
@@ -139,7 +149,8 @@ def patched(state: State, claim: Thing) -> State:
     if claim.note(names.MOVE) is None:
         return state._replace(move=MoveFacts())
     before, endings = (
-        record_of(each).keys() & {"returned", "ended"} for each in (find(state.claims, OLD), claim)
+        record_of(each).keys() & {"stopped", "returned", "ended"}
+        for each in (find(state.claims, OLD), claim)
     )
     expect(holds=before <= endings, promise="move: an old record has replaced a return or an end")
     began = state.move.began or now_of(state)
@@ -150,17 +161,20 @@ def patched(state: State, claim: Thing) -> State:
 def deleted(state: State, claim: Thing) -> None:
     """Judge the delete of a NodeClaim whose Pods were to be moved first."""
     expect(holds=bool(record_of(claim)), promise="move: deleted without a record of the move")
-    expect(holds=not state.move.is_over, promise="move: deleted after the move had turned back")
+    expect(holds=not state.move.is_over, promise="move: deleted after the move had stopped")
     moved = [pod for pod in state.apps if pod.name in state.move.replaced]
     is_missing = bool(_awaited(state)) or not all(is_ready(pod.obj) for pod in moved)
     expect(holds=not is_missing, promise="move: deleted while a replacement is missing")
 
 
 def may_stay_protected(state: State, host: Thing) -> bool:
-    """Return whether the Node is the old node of a recorded return, and has no cordon or taint of ours."""
+    """Return whether the Node has Pods that a recorded return protects, and no cordon or taint of ours."""
     if state.pool is None or state.pool.deleting or not _moves_first(state):
         return False
     is_shut = host.note(names.CORDONED) is not None or host.note(names.CLOSED_AT) is not None
+    has_moved_pods = any(node_of(pod) == host.name and ready_at(pod) for pod in state.apps)
+    if has_moved_pods and host.name in _nodes_of_returns(state.pool, "successor"):
+        return not is_shut
     return host.name in _nodes_of_returns(state.pool) and not is_shut
 
 
@@ -185,8 +199,8 @@ def waits_for_the_scheduler(state: State) -> bool:
     return claim is not None and f'"failed_at":"{now_of(state)}"' in (claim.note(names.MOVE) or "")
 
 
-def _nodes_of_returns(pool: Thing) -> list[str]:
-    return [each["node"] for each in json.loads(pool.note(names.RETURNS) or "{}").get("moves", ())]
+def _nodes_of_returns(pool: Thing, role: str = "node") -> list[str]:
+    return [each[role] for each in json.loads(pool.note(names.RETURNS) or "{}").get("moves", ())]
 
 
 def _awaited(state: State) -> list[Thing]:

@@ -31,7 +31,7 @@ from hooks.rotation.model.writes import Write
 from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes
-from tests.search import judge, move_judge
+from tests.search import judge, move_judge, stop_judge
 from tests.search.around import removed
 from tests.search.clock import now_of
 from tests.search.hands import Effect, Reads
@@ -90,6 +90,7 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     known = state.remembered if remembers else NO_RESULTS
     found = _first_lane(state, request, known)
     move_judge.decided(state, found.jobs)
+    state = stop_judge.read(state)
     if state.remembered != known:
         state = state._replace(remembered=known)
     flight = Flight(WRITING, found.jobs, found.plan, current=request.pool is state.pool)
@@ -99,7 +100,9 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
 def begin_forged(state: State, request: Groups, policy: Thing) -> State:
     """A forged request arrives beside the real ones. Like a pass that has timed out, it only writes."""
     found = _first_lane(state._replace(policy=policy), request, NO_RESULTS)
-    return state._replace(old=Flight(WRITING, found.jobs, found.plan) if found.jobs else None)
+    if not found.jobs:
+        return state
+    return stop_judge.read(state)._replace(old=Flight(WRITING, found.jobs, found.plan))
 
 
 def _first_lane(state: State, request: Groups, known: Results) -> Decided:
@@ -132,7 +135,7 @@ def _decided(
     reader: Reads,
 ) -> Decided:
     lists = copy.deepcopy(lists)
-    decision = decide_lane(lanes[len(earlier)], reader, lists, no_queries)
+    decision = decide_lane(lanes[len(earlier)], reader, lists, firing_queries)
     plan = _plan(request, lanes, decision, earlier, lists)
     return Decided(tuple(map(_job, decision.writes)), plan, decision.examined)
 
@@ -289,9 +292,11 @@ def _landed(state: State, flight: Flight, job: Job, effect: Effect) -> State:
     if effect.event is not None:
         state = judge.counted(state, flight, effect.event)
     if effect.claim is not None:
+        stop_judge.claim_patched(state, effect.claim)
         state = move_judge.patched(judge.begun(state, effect.claim), effect.claim)
         state = after(state, claims=put(state.claims, effect.claim))
     if effect.node is not None:
+        stop_judge.node_patched(state, effect.node)
         state = after(state, nodes=put(state.nodes, effect.node))
         judge.protected(state, effect.node)
     for pod in effect.evicted_pods:
@@ -349,6 +354,6 @@ def _with_uid(state: State, pod: Thing) -> Thing:
     return with_meta(pod, uid=uid, creationTimestamp=now)
 
 
-def no_queries(queries: Sequence[HoldQuery]) -> list[QueryResult]:
-    """Stands for Prometheus. No policy of the search has ``safety.holdWhile``."""
-    raise AssertionError(queries)
+def firing_queries(queries: Sequence[HoldQuery]) -> list[QueryResult]:
+    """Stands for Prometheus. A policy of the search has a query only while that query holds."""
+    return [QueryResult(series="{}") for _ in queries]

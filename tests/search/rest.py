@@ -11,7 +11,7 @@ from typing import Final
 from hooks import names
 from hooks.cluster.lists import SharedLists
 from hooks.sync.deciding import decide_lane
-from tests.search import passes
+from tests.search import passes, stop_judge
 from tests.search.around import delete_pool, helpful
 from tests.search.clock import CLOCK, LAST, in_next_phase
 from tests.search.hands import reads
@@ -74,6 +74,7 @@ class Rest:
             self.passes += 1
             new = whole_pass(state)
             synced(state, new)
+            stop_judge.synced(state, new)
             steps.append("pass")
             constant = constant + 1 if new != state else 0
             expect(holds=constant < CONSTANT, promise=f"L2: steps undo each other: {steps[-12:]}")
@@ -111,7 +112,7 @@ def _at_rest(state: State) -> None:
     if not is_halted(pool) and not any(must_stay_closed(state, pool, n) for n in state.nodes):
         reader = reads(state)
         decide_lane(
-            passes.observation(state, shown(state)), reader, SharedLists(), passes.no_queries
+            passes.observation(state, shown(state)), reader, SharedLists(), passes.firing_queries
         )
         expect(holds=not reader.api.looked_at, promise="L2: a steady state asks")
 

@@ -109,9 +109,15 @@ class MoveFacts(NamedTuple):
     began: str = ""
     replaced: frozenset[str] = frozenset()
     """The names of the Pods that the move has evicted. Their replacements have the same names."""
+    had_worked: frozenset[str] = frozenset()
+    """Those of them that were Ready on the old node. A hung Pod has nothing to go back to."""
     sent_back: frozenset[str] = frozenset()
     is_over: bool = False
-    """Whether the NodeClaim has ever recorded that this move goes back, or has ended."""
+    """Whether the NodeClaim has ever recorded that this move has stopped, goes back, or has ended."""
+    needs_way_back: bool = False
+    """Whether a moved Pod was neither healthy nor back when a sync could last have read it."""
+    is_damaged: bool = False
+    """Whether a user has removed or garbled a record of this move."""
 
 
 class State(NamedTuple):

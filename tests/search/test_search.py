@@ -42,6 +42,7 @@ DISTURBANCES = {
     "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
     "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
     "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
+    "a scout is failing": 1, "a canary soaks": 1,
 }  # fmt: skip
 """How many there may be, by beginning; the longest search first."""
 if os.environ.get("NODEROTATION_SEARCH_BRIEF"):
@@ -150,6 +151,7 @@ def test_a_rotation_that_nothing_disturbs_is_among_what_is_searched() -> None:
         ("a Job is running", ["old"]),
         ("a move is decided", ["old"]),
         ("a scout is starting", ["old"]),
+        ("a canary soaks", ["old"]),
     ],
 )
 def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: list[str]) -> None:
@@ -158,7 +160,7 @@ def test_the_safety_promises_are_not_kept_by_doing_nothing(name: str, rotated: l
     assert end.ours == {uid_of(claim) for claim in rotated}
 
 
-@pytest.mark.parametrize("name", ["a scout is late", "a restart is late"])
+@pytest.mark.parametrize("name", ["a scout is failing", "a scout is late", "a restart is late"])
 def test_the_promises_of_a_return_are_not_kept_by_doing_nothing(name: str) -> None:
     end = _settled(_named(name).state)
     assert {(node_of(pod), pod.value.ready) for pod in end.apps} == {("node-old", True)}

@@ -23,17 +23,18 @@ from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import ClaimGuard
+from hooks.rotation.model.writes import ClaimGuard, UnprotectNode
 from hooks.rotation.move import guard as eviction
 from hooks.rotation.move import pace
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import blocked_drain, finish, move, placeholder
-from hooks.rotation.upkeep import halt, returns, setbacks
+from hooks.rotation.steps import blocked_drain, finish, placeholder, way_back
+from hooks.rotation.upkeep import closed_nodes as closing
+from hooks.rotation.upkeep import halt, setbacks
 from hooks.rotation.upkeep.verify import context as verify
-from tests.search import passes
+from tests.search import passes, stop_judge
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
 from tests.search.explore import Beginning, Search, Trace
@@ -215,13 +216,16 @@ def _without_record(guard: ClaimGuard, *objects: Any) -> Reason | None:
     return guards.claim_guard(replace(guard, replaces_move=False), *objects)
 
 
-_ENDING: Any = vars(MovingRotation)["ending"]
 _UNFINISHED_MOVE = vars(guards)["_unfinished_move"]
 _INTERRUPTION = vars(eviction)["_interruption"]
 
 
-def _ending_under_move_first(rotation: MovingRotation) -> object:
-    return _ENDING.__get__(rotation, MovingRotation) if rotation.policy.move_first else None
+def _uncordon_and_unprotect(rotation: MovingRotation) -> tuple[UnprotectNode]:
+    return (UnprotectNode(rotation.claim.node_name, rotation.claim.name),)
+
+
+def _awaits_replacement(rotation: MovingRotation) -> bool:
+    return any(each.outstanding for each in rotation.workloads)
 
 
 def _only_with_a_record(reader: Any, write: Any, claim: Claim) -> Reason | None:
@@ -238,17 +242,20 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "move: evicted under another strategy": (
         "a move is decided",
         1,
-        ((MovingRotation, "ending", property(_ending_under_move_first)),),
+        # The judge of stops would complain first, about the cordon.
+        ((MovingRotation, "_users_stop", _none), (stop_judge, "synced", _none)),
     ),
     "move: two Pods of a workload are missing": (
         "a move is decided",
         0,
-        ((pace, "_spare_pods", lambda _: 2),),
+        ((pace, "_spare_pods", lambda _: 2), (pace, "is_scouting", _none)),
     ),
     "move: a second Pod left before the scout was Ready": (
         "a scout is starting",
         0,
-        ((pace, "is_scouting", _none),),
+        tuple(
+            (pace, name, _none) for name in ("is_scouting", "_goes_alone", "is_successor_in_doubt")
+        ),
     ),
     "move: evicted a Pod off another node that has not failed": (
         "a scout is starting",
@@ -258,7 +265,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "move: sent a Pod back before the return was persisted": (
         "a scout is late",
         0,
-        ((eviction, "is_return_recorded", _yes), (move, "is_return_recorded", _yes)),
+        ((eviction, "is_return_recorded", _yes), (way_back, "is_return_recorded", _yes)),
     ),
     "move: deleted without a record of the move": (
         "a move is decided",
@@ -278,6 +285,32 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
         1,
         ((apply, "claim_guard", _without_record),),
     ),
+    "stop: the old node lost its protection": (
+        "a scout is starting",
+        1,
+        ((way_back, "uncordon_old_node", _uncordon_and_unprotect),),
+    ),
+    "stop: the move ended while a moved Pod": (
+        "a scout is starting",
+        1,
+        ((MovingRotation, "_must_keep_way_back", _none),),
+    ),
+    "stop: the move ended while a moved Pod needed its way back": (
+        "a canary soaks",
+        1,
+        ((MovingRotation, "_must_keep_way_back", _awaits_replacement),),
+    ),
+    "stop: the old node stays cordoned": (
+        "a canary soaks",
+        1,
+        ((way_back, "uncordon_old_node", _no_hazards),),
+    ),
+    "stop: not recorded": ("a canary soaks", 1, ((way_back, "store", _no_hazards),)),
+    "stop: went back early without an abort": (
+        "a scout is failing",
+        1,
+        ((MovingRotation, "_is_abort_confirmed", True),),
+    ),
     "L1: left at rest: graceful-drain": (
         "a restart is late",
         0,
@@ -286,7 +319,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "L1: left at rest: Node node-new": (
         "a scout is starting",
         0,
-        ((returns, "_keeps_closed", _yes),),
+        ((closing, "_is_listed", _yes),),
     ),
 }
 """For each promise of a move, a beginning, the disturbances and the faults with which it must break."""
