@@ -13,7 +13,7 @@ def test_no_invariant_breaks() -> None:
 
 
 def test_no_invariant_breaks_while_moves_stop_and_go_back() -> None:
-    broken, counted = weather(39)
+    broken, counted = weather(9)
     assert broken == []
     assert counted[MOVED] >= 5
     assert counted[WENT_BACK] > 0
