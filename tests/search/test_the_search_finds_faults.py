@@ -23,14 +23,14 @@ from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.writes import ClaimGuard, UnprotectNode
+from hooks.rotation.model.writes import ClaimGuard, PodToEvict, UnprotectNode
 from hooks.rotation.move import guard as eviction
 from hooks.rotation.move import pace
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
-from hooks.rotation.steps import blocked_drain, finish, placeholder, way_back
+from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
 from hooks.rotation.upkeep import closed_nodes as closing
 from hooks.rotation.upkeep import halt, setbacks
 from hooks.rotation.upkeep.verify import context as verify
@@ -224,6 +224,10 @@ def _uncordon_and_unprotect(rotation: MovingRotation) -> tuple[UnprotectNode]:
     return (UnprotectNode(rotation.claim.node_name, rotation.claim.name),)
 
 
+def _counted_as_ready(namespace: str, name: str, uid: str, _was_ready: object) -> PodToEvict:
+    return PodToEvict(namespace, name, uid, was_ready=True)
+
+
 def _awaits_replacement(rotation: MovingRotation) -> bool:
     return any(each.outstanding for each in rotation.workloads)
 
@@ -260,7 +264,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "move: evicted a Pod off another node that has not failed": (
         "a scout is starting",
         1,
-        ((apply, "may_evict", _yes),),
+        ((apply, "may_evict", _yes), (move, "PodToEvict", _counted_as_ready)),
     ),
     "move: sent a Pod back before the return was persisted": (
         "a scout is late",
