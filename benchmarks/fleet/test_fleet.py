@@ -22,7 +22,8 @@ EXTRA_NODES: Final = 1
 """During a graceful drain, Karpenter can provision a spare node for a Pod that is already being replaced."""
 EVICTIONS_PER_POD: Final = 1.05
 TIMES_THE_DURATION: Final = 1.5
-TIMES_THE_DURATION_OF_SURGE: Final = 1.25
+TIMES_THE_DURATION_OF_SURGE: Final = 1.6
+"""Each move waits for its scout, which adds one Pod's start to each node."""
 
 ROWS: Final = {
     "seconds": "seconds until all nodes were replaced",
@@ -115,7 +116,11 @@ def test_the_rotation_takes_at_most_half_as_long_again_as_with_karpenter(runs: R
     assert ours.seconds - ours.soak_seconds <= TIMES_THE_DURATION * karpenters.seconds
 
 
-def test_move_first_takes_at_most_a_quarter_longer_than_surge(runs: Runs) -> None:
+def test_move_first_creates_no_more_nodes_than_surge(runs: Runs) -> None:
+    assert of_arm(runs, MOVE_FIRST).new_nodes <= of_arm(runs, NODEROTATION).new_nodes
+
+
+def test_move_first_takes_at_most_60_percent_longer_than_surge(runs: Runs) -> None:
     ratio = of_arm(runs, MOVE_FIRST).seconds / of_arm(runs, NODEROTATION).seconds
     print(f"\nMoveFirst takes {ratio:.2f} times as long as Surge, including the canary's soak.")
     assert ratio <= TIMES_THE_DURATION_OF_SURGE

@@ -125,6 +125,15 @@ class MovingRotation(GovernedRotation):
         return self.read_error is None and not self.unfinished and self.now >= self.soak_ends
 
     @property
+    def awaits_reopening(self) -> bool:
+        """Whether the move is complete, but its taint would keep the drain's Pods off the successor."""
+        successor = self.reader.node(self.move.successor) if self.is_complete else None
+        if successor is None or successor.closed_for != self.claim.name:
+            return False
+        # An admission policy that refuses the reopening must not keep the old node for ever.
+        return self.now - self.soak_ends <= self.patience
+
+    @property
     def needs_next_round(self) -> bool:
         """Whether this round is complete, and the Pods that it has left need another successor."""
         # A Pod that has been refused on the node's last chance would be in every further round.

@@ -252,9 +252,7 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
 
 
 def _may_delete_after_move(rotation: MovingRotation) -> bool:
-    # The drain's Pods need the successor, so one more sync must reopen it first.
-    successor = rotation.reader.node(rotation.move.successor) if rotation.is_complete else None
-    if successor is not None and successor.closed_for == rotation.claim.name:
+    if rotation.awaits_reopening:
         return False
     is_over = rotation.is_complete or rotation.has_no_way_back
     return is_over and not rotation.view.is_paused and rotation.last_objection is None

@@ -171,6 +171,8 @@ def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timed
         short = _short_of_pods(run, at)
         if run.is_halted(at, drain.pool) or waits_after_returns(run, drain, window, at):
             continue
+        if any(move.node == node and move.at < at <= move.end for move in run.moves):
+            continue
         if not any(
             is_terminating(pod)
             or run.is_blocked(pod, at)

@@ -32,7 +32,7 @@ from hooks.rotation.steps.protect import protect
 def wind_down(rotation: MovingRotation) -> Decision:
     """Uncordon the old node of a stopped move, and keep it until each moved Pod is healthy or back."""
     claim = rotation.claim
-    move = rotation.move
+    move = replace(rotation.move, awaited="the API server to show the moved Pods")
     reason, cause = rotation.reason_to_stop or stored_ending(move.stop_reason, move.cause)
     if rotation.read_error is None:
         move = record_after(rotation, (), [each for each in rotation.workloads if each.outstanding])

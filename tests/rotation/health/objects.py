@@ -61,6 +61,11 @@ class _Reader:
     def pools(self) -> tuple[Pool, ...]:
         return tuple(self.node_pools)
 
+    def pool(self, name: str) -> Pool | None:
+        if self.error is not None:
+            raise self.error
+        return next((each for each in self.node_pools if each.name == name), None)
+
     def autoscalers(self, namespace: str) -> tuple[Autoscaler, ...]:
         if isinstance(self.scalers, ReadError):
             raise self.scalers
@@ -121,7 +126,7 @@ def reader_of(
     """Return a reader of the given objects. It has only the methods that the health checks call.
 
     ``wanted`` gives each controller, or just its number of replicas, by name. ``error`` is raised by each
-    read of a controller.
+    read of a controller or of one NodePool.
     """
     controllers = {
         name: each if isinstance(each, Controller) else Controller(app(name), each)

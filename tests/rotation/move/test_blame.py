@@ -19,6 +19,7 @@ from tests.rotation.move.nights import (
     events,
     fewest_ready,
     hosts,
+    leftovers,
     night,
     old_nodes,
     on_own_nodes,
@@ -32,7 +33,7 @@ from tests.rotation.move.test_moving import ONE_AT_A_TIME
 from tests.rotation.move.test_ordinary_troubles import on_new_nodes, restarts, without_image
 from tests.twin import incidents
 from tests.twin.apps import REGISTRY, App, image_of
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 
 
 def test_two_apps_without_their_images_stop_only_their_own_nodes() -> None:
@@ -146,3 +147,29 @@ def test_one_late_crash_of_a_drained_canarys_pod_halts_nothing() -> None:
     crash = restarts("db", 1, HOUR + 9 * MINUTE)
     run = night(slow, crash, NEW_IMAGE, like=with_features(strategy="Surge"))
     assert (events(run, "RotationHalted"), events(run, "WorkloadNotRecovered")) == ([], [])
+
+
+def test_a_sealed_member_keeps_its_sibling_on_the_same_node() -> None:
+    vault = service("vault", 2, kind="StatefulSet")
+    sealed = unable_to_restart("vault"), Arrival("vault", unseal_at_nine, HOUR)
+    run = night(vault, *sealed, until=DAY + 3 * HOUR)
+    assert "needs long to become Ready on any node" in run.messages("RotationFailed")[0]
+    assert (len(events(run, "MoveReturned")), fewest_ready(run, "vault")) == (1, 1)
+
+
+def test_an_edit_of_the_template_is_tried_after_a_blamed_revision() -> None:
+    def edit(it: App) -> None:
+        it.api.patch("NodePool", POOL, {"spec": {"template": it.new_version()}})
+
+    apps = on_own_nodes(3, "StatefulSet")
+    run = night(*apps, NEW_IMAGE, rejecting(0, 1), at(12 * HOUR, edit), until=DAY + 70 * MINUTE)
+    assert not hosts(run, "app-2") & old_nodes(run)
+
+
+def test_a_successor_that_lost_its_registry_is_closed_until_the_afternoon() -> None:
+    outage = at(HOUR + 2 * MINUTE, lambda it: it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+    run = night(
+        service("web", 2, annotations={READY_AFTER: "2m"}), DATABASE, outage, until=18 * HOUR
+    )
+    assert any(node["spec"].get("taints") for node in run.before("Node", MONDAY + 12 * HOUR))
+    assert leftovers(run) == []

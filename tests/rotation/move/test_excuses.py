@@ -103,3 +103,11 @@ def test_two_apps_that_stumble_together_do_not_condemn_a_good_image() -> None:
     hiccups = [Arrival(each.name, lose_the_database, HOUR + 4 * MINUTE) for each in apps]
     run = night(*apps, *hiccups, NEW_IMAGE, until=DAY + 2 * HOUR)
     assert (len(events(run, "MoveReturned")), remaining_old_nodes(run)) == (1, [])
+
+
+def test_an_unsteady_pod_that_fails_for_good_during_the_soak_goes_back() -> None:
+    hang = Arrival("db", lambda it: it.hang(it.pods()[0]), HOUR + 4 * MINUTE)
+    pdb = {"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
+    db = service("db", kind="StatefulSet", pdb=pdb)
+    run = night(db, restarts("db", 3, 50 * MINUTE), NEW_IMAGE, hang)
+    assert (len(evictions(run)), hosts(run, "db")) == (2, old_nodes(run))

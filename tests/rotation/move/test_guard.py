@@ -8,6 +8,16 @@ import math
 import pytest
 
 from hooks import names
+from hooks.rotation.health.versions import version_hash
+from hooks.rotation.model.moves import MoveState, MovingWorkload
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.writes import EvictPods
+from hooks.rotation.move.guard import may_evict
+from hooks.rotation.state.workloads import workload_key
+from tests.rotation.health.moved import STARTED, moved, stuck
+from tests.rotation.health.objects import LAST_WEEK
 from tests.support.live import NODE, Json
 from tests.support.stopped_moves import JudgedMove, before_each_sync
 from tests.support.surroundings import later
@@ -94,3 +104,25 @@ def test_the_successor_is_reopened_before_the_old_node_is_deleted() -> None:
     *_, (before_the_delete, _) = move.steps()
     assert not move.has_old_node
     assert not is_closed(before_the_delete)
+
+
+@pytest.mark.parametrize(
+    ("found", "expected"),
+    [
+        (stuck("db-0"), True),
+        (moved("db-0"), False),
+        (stuck("db-0", version="2"), False),
+        (stuck("db-0", created=LAST_WEEK), False),
+        (stuck("other-0"), False),
+    ],
+    ids=["failing", "recovered", "new version", "older than the move", "another workload"],
+)
+def test_a_return_evicts_only_a_failed_replacement(found: Pod, *, expected: bool) -> None:
+    old = moved("db-0")
+    workload = Workload("shop", "StatefulSet", "db", 1)
+    record = MovingWorkload(
+        workload, workload_key(old), 1, 0, 900, versions=(version_hash(old),), failed_at=STARTED
+    )
+    move = MoveState(STARTED, "new", (record,), returned=STARTED)
+    write = EvictPods("api", "old", "old", move, (), 1, STARTED, Safety().recovery_timeout)
+    assert may_evict(write, "old", found.uid, found) is expected
