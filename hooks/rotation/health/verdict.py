@@ -142,11 +142,10 @@ def _may_crash_again(pod: Pod, now: datetime, timeout: timedelta) -> bool:
         return False
     if crash.restarted is None:
         return True
-    running_for = now - crash.restarted
     # A single crash that has not repeated by now is over.
-    if crash.restarts <= 1 and running_for >= timeout:
+    if crash.restarts <= 1 and now - max(crash.restarted, pod.last_change or ALWAYS) >= timeout:
         return False
-    return running_for < min(2 * crash.ran, DAY)
+    return now - crash.restarted < min(2 * crash.ran, DAY)
 
 
 def _time_until_unready(pod: Pod) -> timedelta:
@@ -173,9 +172,12 @@ def _troubled_since(pod: Pod, sign: Sign) -> datetime | None:
 
 def _deadline(pod: Pod, sign: Sign, since: datetime, terms: Terms) -> datetime:
     deadline = add_clamped(since, terms.timeout)
-    if sign in _SIGNS_OF_A_START:
+    # After a single crash, a slow Pod needs its time once more.
+    is_starting_again = pod.restarts == 1 and not pod.ready and not pod.problem
+    if sign in _SIGNS_OF_A_START or is_starting_again:
         deadline = max(deadline, add_clamped(since, terms.time_to_start))
-    if not sign.is_error and pod.probe_time and pod.running_since is not None:
+    is_probed = is_starting_again or not sign.is_error
+    if is_probed and pod.probe_time and pod.running_since is not None:
         probe_ends = add_clamped(pod.running_since, pod.probe_time)
         deadline = max(deadline, min(probe_ends, add_clamped(since, MAX_STARTUP)))
     return deadline

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.health.soak import has_relapsed, soak_end
-from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.policy import Safety
@@ -49,6 +49,9 @@ def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
     awaited = workload.returnable or workload.unhealthy
     if waited > timeout and any(each.deadline < now for each in awaited):
         return True
+    # A Pod that is Ready after a crash will soon be healthy, or crash again.
+    if any(each.pod.ready and each.sign is Sign.CRASHING for each in awaited):
+        return False
     # No Pod reaches its deadline if none is created, or if the Pods keep being replaced.
     allowed = max((seconds(record.limit), *(each.deadline - each.since for each in awaited)))
     return waited > allowed + seconds(record.time_to_stop)
@@ -112,10 +115,12 @@ def _since_relapse(workload: Progress) -> list[Verdict]:
 def _cannot_soak(workload: Progress, move: MoveState, safety: Safety) -> bool:
     """Return whether the Pods still relapse, ``recoveryTimeout`` after they have begun to."""
     limit = add_clamped(workload.record.relapsed_at or NEVER, safety.recovery_timeout)
-    changed = (
-        each for each in _since_relapse(workload) if (each.pod.last_change or ALWAYS) > limit
-    )
-    return any(has_relapsed(each, move.recovered) for each in changed)
+    for verdict in _since_relapse(workload):
+        # A Pod that is Ready again may only have been slow to recover from the first relapse.
+        too_late = add_clamped(limit, MAX_STARTUP) if verdict.pod.ready else limit
+        if (verdict.pod.last_change or ALWAYS) > too_late and has_relapsed(verdict, move.recovered):
+            return True
+    return False
 
 
 # --- What a return shows. ---

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, STOP_AFTER
+from simulator.cluster.controllers.podstatus import oom_killed
 from tests.rotation.move.nights import (
     BAD_IMAGE,
     NEW_IMAGE,
@@ -111,3 +112,10 @@ def test_an_unsteady_pod_that_fails_for_good_during_the_soak_goes_back() -> None
     db = service("db", kind="StatefulSet", pdb=pdb)
     run = night(db, restarts("db", 3, 50 * MINUTE), NEW_IMAGE, hang)
     assert (len(evictions(run)), hosts(run, "db")) == (2, old_nodes(run))
+
+
+def test_a_slow_pod_that_crashes_once_during_its_soak_gets_its_time_to_start_again() -> None:
+    crash = Arrival("db", lambda it: it.change_status(it.pods()[0], oom_killed), HOUR + 28 * MINUTE)
+    run = night(single("db", {READY_AFTER: "25m"}), NEW_IMAGE, crash, until=3 * HOUR)
+    assert (events(run, "MoveReturned"), remaining_old_nodes(run)) == ([], [])
+    assert seconds_down(run) // 60 == 50
