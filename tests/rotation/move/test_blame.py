@@ -8,7 +8,7 @@ import pytest
 
 from hooks import names
 from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
-from simulator.cluster.controllers.kubelets import READY_AFTER, REJECTED_IMAGES
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
 from simulator.cluster.objects import annotations_of, name_of
 from tests.rotation.move.nights import (
     NEW_IMAGE,
@@ -19,19 +19,21 @@ from tests.rotation.move.nights import (
     events,
     fewest_ready,
     hosts,
+    leftovers,
     night,
     old_nodes,
     on_own_nodes,
     remaining_old_nodes,
     service,
     unable_to_restart,
+    with_features,
 )
 from tests.rotation.move.test_hard_returns import DATABASE, REGISTRY_DOWN
 from tests.rotation.move.test_moving import ONE_AT_A_TIME
-from tests.rotation.move.test_ordinary_troubles import on_new_nodes, without_image
+from tests.rotation.move.test_ordinary_troubles import on_new_nodes, restarts, without_image
 from tests.twin import incidents
 from tests.twin.apps import REGISTRY, App, image_of
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
 
 
 def test_two_apps_without_their_images_stop_only_their_own_nodes() -> None:
@@ -123,3 +125,51 @@ def test_a_workload_that_starts_in_time_again_gets_its_way_back_again() -> None:
     )
     assert names.SLOW_ANYWHERE in annotations_of(run.before("NodePool", MONDAY + DAY)[0])
     assert names.SLOW_ANYWHERE not in annotations_of(at_the_end(run, "NodePool")[0])
+
+
+@pytest.mark.parametrize("crashes_after", ["30s", "2m", "4m"])
+def test_a_drained_canary_whose_pod_is_ready_between_crashes_costs_one_node(
+    crashes_after: str,
+) -> None:
+    apps = on_own_nodes(3, "StatefulSet")
+    run = night(
+        *apps,
+        NEW_IMAGE,
+        on_new_nodes(OOM_AFTER, crashes_after),
+        like=with_features(strategy="Surge"),
+    )
+    assert "OOMKilled" in run.messages("RotationHalted")[0]
+    assert len(run.drains) == 1
+
+
+def test_one_late_crash_of_a_drained_canarys_pod_halts_nothing() -> None:
+    slow = service("db", kind="StatefulSet", annotations={READY_AFTER: "4m"})
+    crash = restarts("db", 1, HOUR + 9 * MINUTE)
+    run = night(slow, crash, NEW_IMAGE, like=with_features(strategy="Surge"))
+    assert (events(run, "RotationHalted"), events(run, "WorkloadNotRecovered")) == ([], [])
+
+
+def test_a_sealed_member_keeps_its_sibling_on_the_same_node() -> None:
+    vault = service("vault", 2, kind="StatefulSet")
+    sealed = unable_to_restart("vault"), Arrival("vault", unseal_at_nine, HOUR)
+    run = night(vault, *sealed, until=DAY + 3 * HOUR)
+    assert "needs long to become Ready on any node" in run.messages("RotationFailed")[0]
+    assert (len(events(run, "MoveReturned")), fewest_ready(run, "vault")) == (1, 1)
+
+
+def test_an_edit_of_the_template_is_tried_after_a_blamed_revision() -> None:
+    def edit(it: App) -> None:
+        it.api.patch("NodePool", POOL, {"spec": {"template": it.new_version()}})
+
+    apps = on_own_nodes(3, "StatefulSet")
+    run = night(*apps, NEW_IMAGE, rejecting(0, 1), at(12 * HOUR, edit), until=DAY + 70 * MINUTE)
+    assert not hosts(run, "app-2") & old_nodes(run)
+
+
+def test_a_successor_that_lost_its_registry_is_closed_until_the_afternoon() -> None:
+    outage = at(HOUR + 2 * MINUTE, lambda it: it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+    run = night(
+        service("web", 2, annotations={READY_AFTER: "2m"}), DATABASE, outage, until=18 * HOUR
+    )
+    assert any(node["spec"].get("taints") for node in run.before("Node", MONDAY + 12 * HOUR))
+    assert leftovers(run) == []
