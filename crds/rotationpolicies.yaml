@@ -332,7 +332,8 @@ spec:
                         How long load balancers get to deregister the old node before its drain begins. When
                         the successor is ready, noderotation labels the old Node
                         node.kubernetes.io/exclude-from-external-load-balancers, and waits this long. The
-                        wait does not count against readyTimeout. The default is 0s, which sets no label.
+                        wait does not count against readyTimeout. The default is 0s, which does not wait.
+                        Only MoveFirst then sets the label, when the first moved Pod is healthy.
                       type: string
                       maxLength: 64
                       pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
@@ -563,9 +564,9 @@ spec:
                       enum: [Auto, Rotate, Expire]
                     recoveryTimeout:
                       description: >-
-                        How long the evicted workloads may take to become Ready again after the old node is
-                        gone. A Pod that started slowly before gets twice its earlier time, if that is
-                        longer. noderotation then skips the other nodes of a workload that has not
+                        How long the evicted workloads may take to become Ready again after the old
+                        node is gone, or during a move. A startup probe or a slow earlier start can extend this
+                        time. noderotation then skips the other nodes of a workload that has not
                         recovered. If the new nodes are at fault, the rotation also counts towards
                         failureThreshold. The duration must be greater than zero. The default is 15m.
                       type: string

@@ -62,7 +62,7 @@ rules:
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
     verbs: [list]
-  # With surge.deregistrationDelay, the hook server finds the Services that a load balancer reaches only
+  # With surge.deregistrationDelay or MoveFirst, the hook server finds the Services that a load balancer reaches only
   # through the nodes of their Pods.
   - apiGroups: [""]
     resources: [services]

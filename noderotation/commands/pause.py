@@ -73,7 +73,8 @@ def command(
     """Pause the rotations in the NodePool POOL, and list the nodes that will expire meanwhile.
 
     The command sets the NodePool's annotation noderotation.io/freeze. Until the pause ends, noderotation
-    starts no rotation, moves no Pod and deletes no old node. Drains in progress continue, and so do
+    starts no rotation and deletes no old node. A move stops, but moved Pods
+    that fail still go back. Drains in progress continue, and so do
     Karpenter's own expiry, drift and consolidation.
     """
     require_pool_choice(pool, all_pools=all_pools)

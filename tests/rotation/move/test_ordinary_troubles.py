@@ -307,7 +307,7 @@ def test_a_pod_that_now_starts_slowly_is_restarted_once(apps: list[Arrival]) -> 
 
 
 def test_the_verification_of_a_drain_waits_for_the_startup_probe_too() -> None:
-    apps = single("db", startupProbe=PROBE), unable_to_restart("db", "20m")
+    apps = single("db", startupProbe=PROBE), unable_to_restart("db", "29m")
     run = night(*apps, NEW_IMAGE, like=with_features(strategy="Surge"))
     assert (events(run, "RotationHalted"), events(run, "WorkloadNotRecovered")) == ([], [])
 
