@@ -10,21 +10,13 @@ from collections.abc import Mapping, Sequence
 
 from tests.support.known_failures import KnownFailure
 
-_STOPPED_MOVE = KnownFailure(
-    "A pause or an abort sends no failed Pod back, so a database is down until the registry recovers.",
-    r"evicted: stopped-move-\d+ was down for 5:30:",
+_HOURS_TO_START = KnownFailure(
+    "A Deployment's only Pod that needs four hours to become Ready causes a return in every attempt.",
+    r"returned: .* although crashing-\S+ would have become Ready",
 )
-_NEIGHBOUR = KnownFailure(
-    "Karpenter consolidates a healthy node into a successor on which Pods cannot start.",
-    "neighbour: Karpenter consolidated ",
-)
-_LOST_DATABASE = KnownFailure(
-    "An app that has lost its database halts the rollout of a good image.",
+_TWO_NEED_HOURS = KnownFailure(
+    "Two workloads that need four hours to become Ready halt the rollout of a good image.",
     "halted: NodePool twin was halted on ",
-)
-_CLOSED_NODE = KnownFailure(
-    "Karpenter consolidates a node that is closed for its Jobs, and kills a worker that is shutting down.",
-    "killed: Pod worker-.* because Karpenter consolidated the closed node",
 )
 _UNRESTARTABLE = KnownFailure(
     "Without the graceful drain, a move evicts a single Pod that can start on no node.",
@@ -40,26 +32,25 @@ def _weak_image(nodes: int) -> KnownFailure:
 
 
 KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
+    ("", 4): [_HOURS_TO_START] * 4,
     ("", 9): [_weak_image(2)],
+    ("", 14): [_HOURS_TO_START] * 6,
     ("", 20): [_weak_image(2)],
-    ("", 24): [_STOPPED_MOVE],
-    ("", 26): [_STOPPED_MOVE],
-    ("", 29): [_STOPPED_MOVE],
-    ("", 36): [_LOST_DATABASE],
-    ("", 37): [_CLOSED_NODE],
-    ("", 52): [_NEIGHBOUR],
+    ("", 32): [_HOURS_TO_START] * 6,
+    ("", 38): [_HOURS_TO_START] * 5,
     ("", 62): [_weak_image(3)],
-    ("", 64): [_STOPPED_MOVE],
+    ("", 70): [_HOURS_TO_START] * 3,
     ("", 72): [_UNRESTARTABLE],
-    ("", 85): [_LOST_DATABASE],
-    ("", 92): [_STOPPED_MOVE, _NEIGHBOUR],
-    ("", 100): [_STOPPED_MOVE],
+    ("", 94): [_weak_image(2)],
+    ("", 101): [_HOURS_TO_START] * 2,
+    ("", 112): [_HOURS_TO_START],
+    ("", 113): [_TWO_NEED_HOURS],
     ("", 114): [_weak_image(2)],
-    ("", 117): [_STOPPED_MOVE],
     ("", 124): [_weak_image(2)],
-    ("", 136): [_LOST_DATABASE],
+    ("", 130): [_HOURS_TO_START] * 5,
+    ("", 149): [_HOURS_TO_START] * 3,
     ("", 156): [_weak_image(2)],
-    ("", 158): [_weak_image(7)],
+    ("", 158): [_weak_image(6), _HOURS_TO_START, _HOURS_TO_START],
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""
 

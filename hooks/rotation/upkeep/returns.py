@@ -62,6 +62,9 @@ def _is_current(view: View, entry: Return) -> bool:
     claim = view.claim_named(entry.claim)
     if claim is None or claim.deleting:
         return False
+    # Such a workload still runs only on its old node, whatever becomes of the revision.
+    if any(each.points_to is Cause.WORKLOAD for each in entry.failures):
+        return True
     # The change that failed has been taken back, so the node may not need a rotation for a long time.
     is_repaired = entry.drifted and not claim.drifted
     return not is_repaired or claim.move is not None

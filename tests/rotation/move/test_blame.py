@@ -34,6 +34,7 @@ from tests.rotation.move.test_ordinary_troubles import on_new_nodes, restarts, w
 from tests.twin import incidents
 from tests.twin.apps import REGISTRY, App, image_of
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival
+from tests.twin.timeline import DO_NOT_DISRUPT
 
 
 def test_two_apps_without_their_images_stop_only_their_own_nodes() -> None:
@@ -173,3 +174,14 @@ def test_a_successor_that_lost_its_registry_is_closed_until_the_afternoon() -> N
     )
     assert any(node["spec"].get("taints") for node in run.before("Node", MONDAY + 12 * HOUR))
     assert leftovers(run) == []
+
+
+def test_taking_an_image_back_does_not_expose_an_app_that_has_a_fault_of_its_own() -> None:
+    def take_back(it: App) -> None:
+        it.api.patch("KWOKNodeClass", POOL, {"spec": {"image": "first"}})
+        annotate_pool(it, names.DUE_BEFORE, None)
+
+    run = night(
+        service("gone"), NEW_IMAGE, without_image("gone"), at(2 * HOUR, take_back), until=3 * HOUR
+    )
+    assert DO_NOT_DISRUPT in annotations_of(remaining_old_nodes(run)[0])
