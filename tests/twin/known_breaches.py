@@ -14,10 +14,6 @@ _HOURS_TO_START = KnownFailure(
     "A Deployment's only Pod that needs four hours to become Ready causes a return in every attempt.",
     r"returned: .* although crashing-\S+ would have become Ready",
 )
-_TWO_NEED_HOURS = KnownFailure(
-    "Two workloads that need four hours to become Ready halt the rollout of a good image.",
-    "halted: NodePool twin was halted on ",
-)
 _UNRESTARTABLE = KnownFailure(
     "Without the graceful drain, a move evicts a single Pod that can start on no node.",
     "evicted: unrestartable-2 was down for 1:15:",
@@ -44,7 +40,6 @@ KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 94): [_weak_image(2)],
     ("", 101): [_HOURS_TO_START] * 2,
     ("", 112): [_HOURS_TO_START],
-    ("", 113): [_TWO_NEED_HOURS],
     ("", 114): [_weak_image(2)],
     ("", 124): [_weak_image(2)],
     ("", 130): [_HOURS_TO_START] * 5,

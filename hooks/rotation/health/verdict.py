@@ -188,7 +188,9 @@ def _cause_of(pod: Pod, sign: Sign, terms: Terms) -> Cause:
         return Cause.WORKLOAD
     if sign in {Sign.PULL_FAILED, Sign.UNSCHEDULED}:
         return Cause.SURROUNDINGS
-    if sign is Sign.NO_STATUS:
+    # A Pod that has left a crash loop on the same node may be recovering from it, for an unknown time.
+    has_stopped_crashing = sign is Sign.NOT_READY and pod.restarts > 1
+    if sign is Sign.NO_STATUS or has_stopped_crashing:
         return Cause.UNKNOWN
     # Any node can be lost.
     if not terms.has_healthy_neighbour and sign is not Sign.LOST:

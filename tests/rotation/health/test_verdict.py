@@ -45,6 +45,7 @@ def in_words(pod: Pod, **terms: Any) -> str:
         (crashed("db-0", ago=17), "healthy"),
         (starting(14), "starting"),
         (starting(15), "failing NotReady revision"),
+        (starting(15, restarts=400), "failing NotReady unknown"),
         (starting(29, probe_time=HALF_AN_HOUR), "starting"),
         (starting(30, probe_time=HALF_AN_HOUR), "failing NotReady revision"),
         (starting(40, probe_time=HALF_AN_HOUR, running_since=NOW - 20 * MINUTE), "starting"),
