@@ -126,7 +126,9 @@ def test_a_pod_that_was_restarting_or_slow_is_no_evidence_against_a_new_image(
 ) -> None:
     run = judged(Cluster([app(situation), *singles(2), app(incidents.new_image, 3 * DAY)]))
     assert counts(run, EXPIRED, ROTATED) == (0, 3)
-    assert run.messages("RotationHalted") == run.messages("WorkloadNotRecovered") == []
+    assert run.messages("RotationHalted") == []
+    # Every Ready Pod is awaited, and the restarting one then stays unready for four hours.
+    assert len(run.messages("WorkloadNotRecovered")) == (situation is catalogue.crashing)
 
 
 def test_a_bad_image_costs_one_healthy_node_although_the_template_changes_daily() -> None:

@@ -46,6 +46,14 @@ def is_scouting(move: MoveState, workloads: Sequence[Progress]) -> bool:
     return not any(each.healthy for each in workloads)
 
 
+def is_scout_starting(move: MoveState, workloads: Sequence[Progress]) -> bool:
+    """Return whether the other Pods wait for a scout that has been scheduled on the successor."""
+    awaited = (verdict.pod for each in workloads if each.outstanding for verdict in each.unhealthy)
+    is_there = any(pod.node_name == move.successor for pod in awaited)
+    has_followers = any(each.to_move and not each.is_restarted for each in workloads)
+    return is_there and has_followers and is_scouting(move, workloads)
+
+
 def is_successor_in_doubt(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether no further Pod should get to the successor until an awaited one is healthy there."""
     awaited = (verdict for each in workloads if each.outstanding for verdict in each.unhealthy)

@@ -126,19 +126,26 @@ def record_after(
 ) -> MoveState:
     """Return the record to store for a move that has not failed, and that waits for ``awaited``."""
     workloads = rotation.workloads
-    # Otherwise consolidation could fill a node that turns out to be faulty.
-    closes = pace.is_successor_in_doubt(rotation.move, workloads) and not any(
-        map(_needs_a_node, workloads)
-    )
     move = replace(
         rotation.move,
         workloads=pace.records_after(workloads, turns, rotation.now),
         awaited=describe_wait(awaited) if awaited else _describe_last_wait(rotation),
-        closed=(rotation.move.successor,) if closes else (),
+        closed=(rotation.move.successor,) if _closes_successor(rotation) else (),
     )
     if move.recovered is None and not awaited:
         move = replace(move, recovered=rotation.now.replace(microsecond=0))
     return move
+
+
+def _closes_successor(rotation: MovingRotation) -> bool:
+    workloads = rotation.workloads
+    if any(map(_needs_a_node, workloads)):
+        return False
+    # Otherwise consolidation could fill a node that turns out to be faulty.
+    if pace.is_successor_in_doubt(rotation.move, workloads):
+        return True
+    # The scheduler prefers the emptiest node, so the Pods of other lanes would take the followers' capacity.
+    return rotation.policy.parallelism > 1 and pace.is_scout_starting(rotation.move, workloads)
 
 
 def _needs_a_node(workload: Progress) -> bool:

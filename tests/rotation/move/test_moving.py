@@ -436,3 +436,14 @@ def test_surge_says_why_such_a_node_stays(by: str, reason: str, why: str) -> Non
     run = shrinking(service("web", 6, cpu="1"), strategy="Surge", by=by)
     assert why in run.messages(reason)[0]
     assert "strategy: MoveFirst" in run.messages(reason)[0]
+
+
+def test_no_lane_fills_a_successor_whose_scout_is_still_starting() -> None:
+    sizes = [(500, 1000, 2200), (750, 1400, 1500), (400, 800, 1000, 1500), (700, 3000)]
+    apps = [
+        service(f"app-{node}-{number}", cpu=f"{cpu}m", after=2 * node * MINUTE)
+        for node, cpus in enumerate(sizes)
+        for number, cpu in enumerate(cpus)
+    ]
+    run = night(*apps, like=with_features(surge={"parallelism": 4}), until=70 * MINUTE)
+    assert (remaining_old_nodes(run), len(run.lives("NodeClaim"))) == ([], 8)
