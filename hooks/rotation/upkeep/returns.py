@@ -42,7 +42,7 @@ def review_returns(view: View) -> Upkeep:
         slow = _slow_anywhere(view)
     # A return finishes even without its policy.
     for each in _returns_in_progress(view):
-        earlier = returns.get((each.claim, each.at), each)
+        earlier = next((e for e in stored.of_claim(each.claim) if e.at == each.at), each)
         returns[each.claim, each.at] = replace(
             each, revision=earlier.revision, revision_gone=earlier.revision_gone
         )
