@@ -49,7 +49,7 @@ def _crash_of(status: ResourceStatus, pod_created: str | None) -> Crash | None:
         how = f"last terminated with {reason} (exit code {last_run.get('exitCode')})"
     restarted = (_first_time(started_at) or ended) if "running" in state else None
     description = f"container {status.get('name')} {how}"
-    return Crash(description, restarts, elapsed(began, ended), restarted)
+    return Crash(description, restarts, elapsed(began, ended), restarted, has_cause=bool(last_run))
 
 
 def _first_time(*texts: str | None) -> datetime | None:

@@ -188,9 +188,9 @@ def _cause_of(pod: Pod, sign: Sign, terms: Terms) -> Cause:
         return Cause.WORKLOAD
     if sign in {Sign.PULL_FAILED, Sign.UNSCHEDULED}:
         return Cause.SURROUNDINGS
-    # A Pod that has left a crash loop on the same node may be recovering from it, for an unknown time.
-    has_stopped_crashing = sign is Sign.NOT_READY and pod.restarts > 1
-    if sign is Sign.NO_STATUS or has_stopped_crashing:
+    # The Pod may be recovering from its restarts, and nothing shows what has caused them.
+    is_unexplained = pod.last_crash is not None and not pod.last_crash.has_cause
+    if sign is Sign.NO_STATUS or (sign is Sign.NOT_READY and pod.restarts > 1 and is_unexplained):
         return Cause.UNKNOWN
     # Any node can be lost.
     if not terms.has_healthy_neighbour and sign is not Sign.LOST:

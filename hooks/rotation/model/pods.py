@@ -98,6 +98,8 @@ class Crash:
     """How long the container had been running."""
     restarted: datetime | None
     """When the container was started again, or None if it is still waiting."""
+    has_cause: bool = field(default=True, compare=False)
+    """Whether the status shows how the container terminated, and not only that it was restarted."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -17,6 +18,7 @@ from tests.rotation.health.moved import STARTED, crashed, moved, stuck
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, pod
 
 HALF_AN_HOUR = 30 * MINUTE
+OLD_CRASH = Crash("", 3, MINUTE, NOW - 10 * MINUTE)
 
 
 def starting(minutes: int, **changes: Any) -> Pod:
@@ -45,7 +47,11 @@ def in_words(pod: Pod, **terms: Any) -> str:
         (crashed("db-0", ago=17), "healthy"),
         (starting(14), "starting"),
         (starting(15), "failing NotReady revision"),
-        (starting(15, restarts=400), "failing NotReady unknown"),
+        (starting(15, restarts=3, last_crash=OLD_CRASH), "failing NotReady revision"),
+        (
+            starting(15, restarts=3, last_crash=replace(OLD_CRASH, has_cause=False)),
+            "failing NotReady unknown",
+        ),
         (starting(29, probe_time=HALF_AN_HOUR), "starting"),
         (starting(30, probe_time=HALF_AN_HOUR), "failing NotReady revision"),
         (starting(40, probe_time=HALF_AN_HOUR, running_since=NOW - 20 * MINUTE), "starting"),
