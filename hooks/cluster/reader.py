@@ -44,6 +44,7 @@ from hooks.protocol.core import (
 )
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.pod_events import parse_pod_events
+from hooks.protocol.policy import parse_policy
 from hooks.protocol.services import parse_endpoint_nodes, parse_service
 from hooks.protocol.storage import (
     is_single_node_claim,
@@ -57,6 +58,7 @@ from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Volume
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector, matches
 from hooks.rotation.model.services import Service
@@ -185,6 +187,11 @@ class ApiReader:
         return self._list(
             parse_nodepool, "a NodePool", ListQuery(resources.NODEPOOLS, WHOLE_LIST_LIMIT)
         )
+
+    def policies(self) -> tuple[Policy | InvalidPolicy, ...]:
+        """Return all RotationPolicies in the cluster."""
+        query = ListQuery(resources.ROTATIONPOLICIES, WHOLE_LIST_LIMIT)
+        return self._list(parse_policy, "a RotationPolicy", query)
 
     def some_nodes(self, selector: Selector, most: int) -> tuple[Node, ...]:
         """Return the first ``most`` Nodes that match ``selector``."""

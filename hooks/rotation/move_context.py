@@ -189,7 +189,7 @@ class MovingRotation(GovernedRotation):
     def reason_to_stop(self) -> Ending | None:
         """Why no further Pod is evicted, or None if the move may go on."""
         # An abort comes first, because it also hurries a move that has stopped already.
-        if self.aborted and self._is_abort_confirmed:
+        if self.aborted:
             return Ending(self.abort_reason, self.abort_reason.traits.meaning)
         # A stop is final, because Pods that the move does not know may have come to the uncordoned node.
         if self.move.stopped is not None:
@@ -197,12 +197,6 @@ class MovingRotation(GovernedRotation):
         if stop := self._users_stop() or self._outside_stop():
             return stop
         return self._end_of_window() if self.read_error is not None else self._own_stop()
-
-    @property
-    def _is_abort_confirmed(self) -> bool:
-        # An abort leads to evictions, so the request alone is not believed.
-        pool = self.reader.pool(self.pool.name)
-        return pool is not None and pool.lane_of(self.claim.name).abort == self.claim.name
 
     @property
     def is_stopped_by_user(self) -> bool:

@@ -17,6 +17,7 @@ from hooks.rotation.model.holds import RunQueries
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.guard import changes_a_move, is_request_current
 from hooks.rotation.reconcile import decide
 from hooks.rotation.state.lanes import must_end_sync
 from hooks.rotation.upkeep.hold import with_hold
@@ -38,8 +39,17 @@ def decide_lane(
     # A lane that is about to delete its node can run the delete guard while it decides.
     lists = SharedLists() if _is_about_to_delete(obs) else shared
     decision = with_hold(obs, decide(obs, replace(reader, shared=lists)), run_queries)
+    if changes_a_move(obs, decision):
+        decision = _confirmed(obs, decision, reader)
     shared.forget_before(decision.writes)
     return replace(decision, reports=decision.reports + lists.take_log_lines())
+
+
+def _confirmed(obs: Observation, decision: Decision, reader: ApiReader) -> Decision:
+    """Return the decision, or one that changes nothing if the request is stale or forged."""
+    if is_request_current(obs, reader.pool(obs.pool.name), reader.policies()):
+        return decision
+    return replace(stop(obs, Reason.STATE_CHANGED), figures=decision.figures)
 
 
 def stop_remaining_lanes(

@@ -113,6 +113,7 @@ rules:
     resourceNames: [graceful-drain]
     verbs: [get]
   # At startup, the hook server finds the policy of each closed node and of each rotation in progress.
+  # It also confirms the policy before each write of a move.
   - apiGroups: [noderotation.io]
     resources: [rotationpolicies]
     verbs: [list]

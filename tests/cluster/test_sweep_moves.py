@@ -29,9 +29,7 @@ def states_of(name: str) -> Iterator[Run]:
     """Yield a copy of the cluster before each sync of the named journey."""
     journey = next(each for each in MOVE_JOURNEYS if each.name == name)
     for passed in recorded(journey)[1]:
-        run = passed.before.fork()
-        run.cluster.objects["rotationpolicies"] |= run.cluster.policies
-        yield run
+        yield passed.before.fork()
 
 
 @pytest.fixture

@@ -173,12 +173,20 @@ def _claim_notes(request: Json) -> Json:
     return notes
 
 
+def _safety(request: Json) -> Json:
+    safety: Json = request["related"][names.ROTATIONPOLICY_GROUP]["api"]["spec"]["safety"]
+    return safety
+
+
 FORGERIES: dict[str, Callable[[Json], object]] = {
     "an abort": lambda request: _pool_notes(request).update({names.ABORT: "old"}),
     "no freeze": lambda request: _pool_notes(request).pop(names.FREEZE, None),
     "no decision": lambda request: _pool_notes(request).pop(names.ACTIVE_ROTATION_STATE, None),
     "no record": lambda request: _claim_notes(request).pop(names.MOVE),
     "a complete move": lambda request: _claim_notes(request).update({names.STATE: "draining"}),
+    "no canary": lambda request: _pool_notes(request).pop(names.MOVING, None),
+    "no soak": lambda request: _safety(request).update(canarySoak="0s"),
+    "no patience": lambda request: _safety(request).update(recoveryTimeout="1s"),
     "no policy": lambda request: request["related"][names.ROTATIONPOLICY_GROUP].clear(),
 }
 
@@ -198,7 +206,9 @@ def send(move: JudgedMove, forge: Callable[[Json], object]) -> set[str]:
     return {*cluster.evicted, *({"old", "new"} - kept)}
 
 
-@pytest.mark.slow_except("a failing scout-an abort", "a canary-a complete move")
+@pytest.mark.slow_except(
+    "a failing scout-an abort", "a canary-a complete move", "a canary-no soak", "a canary-no canary"
+)
 @pytest.mark.parametrize("forgery", FORGERIES)
 @every_course
 def test_a_forged_request_evicts_and_deletes_nothing_that_was_not_due(
@@ -212,16 +222,6 @@ def test_a_forged_request_evicts_and_deletes_nothing_that_was_not_due(
             assert send(each, FORGERIES[forgery]) <= due
 
 
-@pytest.mark.xfail(reason="No guard reads the policy from the API server.", raises=AssertionError)
-def test_a_forged_policy_does_not_shorten_the_soak() -> None:
-    def without_soak(request: Json) -> None:
-        request["related"][names.ROTATIONPOLICY_GROUP]["api"]["spec"]["safety"]["canarySoak"] = "0s"
-
-    moves = before_each_sync("a canary")
-    soaking = next(move for move in moves if set(places(move)) == {("node-new", True)})
-    assert "old" not in send(soaking, without_soak)
-
-
 def seconds_until_the_return(move: JudgedMove) -> float:
     began = move.run.cluster.now
     move.finish()
@@ -229,11 +229,12 @@ def seconds_until_the_return(move: JudgedMove) -> float:
     return time_between(began, back).total_seconds()
 
 
-def test_only_a_real_abort_sends_a_failing_pod_back_at_once() -> None:
+@pytest.mark.parametrize("forgery", ["an abort", "no patience"])
+def test_only_a_real_abort_sends_a_failing_pod_back_at_once(forgery: str) -> None:
     moves = before_each_sync("a failing scout")
     usual = next(move for move in moves if "ImagePullBackOff" in str(move.pods))
     forged = usual.fork()
-    send(forged, FORGERIES["an abort"])
+    send(forged, FORGERIES[forgery])
     real = usual.fork()
     abort(real.run)
     assert seconds_until_the_return(real) < 10

@@ -34,6 +34,7 @@ from hooks.cluster.resources import (
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector, matches
 from tests.search.clock import time_at
 from tests.search.evictions import is_denied
@@ -253,6 +254,11 @@ class Reads(ApiReader):
         pool = self.api.whole("pool")
         value: Pool | None = pool.value if pool is not None and pool.name == name else None
         return value
+
+    @override
+    def policies(self) -> tuple[Policy | InvalidPolicy, ...]:
+        policy = self.api.whole("policy")
+        return () if policy is None else (policy.value,)
 
     @override
     def claim(self, name: str) -> Claim | None:

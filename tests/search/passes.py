@@ -88,7 +88,7 @@ def observation(state: State, request: Groups) -> Observation:
 def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
     """A request arrives, and the hook decides. Unless it ``remembers``, its earlier results have expired."""
     known = state.remembered if remembers else NO_RESULTS
-    found = _first_lane(state, request, known)
+    found = _first_lane(state, request, state.policy, known)
     move_judge.decided(state, found.jobs)
     state = stop_judge.read(state)
     if state.remembered != known:
@@ -99,18 +99,18 @@ def begin(state: State, request: Groups, *, remembers: bool = False) -> State:
 
 def begin_forged(state: State, request: Groups, policy: Thing) -> State:
     """A forged request arrives beside the real ones. Like a pass that has timed out, it only writes."""
-    found = _first_lane(state._replace(policy=policy), request, NO_RESULTS)
+    found = _first_lane(state, request, policy, NO_RESULTS)
     if not found.jobs:
         return state
     return stop_judge.read(state)._replace(old=Flight(WRITING, found.jobs, found.plan))
 
 
-def _first_lane(state: State, request: Groups, known: Results) -> Decided:
+def _first_lane(state: State, request: Groups, policy: Thing | None, known: Results) -> Decided:
     def decide(reader: Reads) -> Decided:
-        obs = replace(observation(state, request), examined=known.examined)
+        obs = replace(observation(state._replace(policy=policy), request), examined=known.examined)
         return _decided(request, (), lanes_to_sync(obs), SharedLists(), reader)
 
-    return _BEGUN.recalled((request, state.policy, now_of(state), known), state, decide)
+    return _BEGUN.recalled((request, policy, now_of(state), known), state, decide)
 
 
 class Decided(NamedTuple):

@@ -36,7 +36,7 @@ class Cluster(Live):
         self, objects: Objects, policies: dict[str, Json], revision: int = FIRST_REVISION
     ) -> None:
         super().__init__(objects, revision=revision)
-        self.policies = policies
+        self.policies = self.objects["rotationpolicies"] = policies
         self.watch: Callable[[str, Json], None] = lambda _event, _thing: None
         """Told of each delete of a claim before it lands, and of each placeholder created."""
         self._history: dict[str, deque[Json]] = {group: deque(maxlen=DEEPEST) for group in GROUPS}

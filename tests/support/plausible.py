@@ -113,10 +113,9 @@ def _readable(text: str | None) -> datetime | None:
 
 
 def _stale_live(fixture: Fixture) -> Iterator[str]:
-    live = _live(fixture)
     for kind, things in _requested(fixture).items():
         for name, thing in things.items():
-            now = live[kind].get(name)
+            now = fixture.live[kind].get(name)
             if now is None or now == thing:
                 continue
             versions = [int(each["metadata"]["resourceVersion"]) for each in (thing, now)]

@@ -41,6 +41,7 @@ def objects_of(request: Any) -> Objects:
         "nodepools": {meta["name"]: thing},
         "nodeclaims": request["related"][names.NODECLAIM_GROUP] or {},
         "nodes": request["related"][names.NODE_GROUP] or {},
+        "rotationpolicies": request["related"].get(names.ROTATIONPOLICY_GROUP) or {},
         "pods": request["attachments"][names.POD_GROUP] or {},
     }
 

@@ -244,6 +244,7 @@ class World:
     def live(self) -> dict[str, dict[str, Json]]:
         """The objects that live reads find, by kind and name."""
         return {
+            "rotationpolicies": {p["metadata"]["name"]: p for p in self.policies},
             POOL: {self.pool["metadata"]["name"]: self.pool},
             CLAIM: {c["metadata"]["name"]: c for c in self.claims},
             NODE: {n["metadata"]["name"]: n for n in self.nodes},

@@ -52,6 +52,7 @@ AT_AN_EDGE = {
     "karpenter-drains-for-tgp-and-buffer",
     "more-than-one-pass-can-read",
     "not-created-yet",
+    "successor-is-reopened-before-the-delete",
 }
 """Fixtures of the last moment before something is told."""
 

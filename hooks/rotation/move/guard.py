@@ -1,4 +1,4 @@
-"""Confirms from the API server's current objects that a Pod may be evicted.
+"""Confirms from the API server's current objects that a move may act, and that a Pod may be evicted.
 
 Metacontroller's request can be stale, repeated or forged. A Pod is therefore evicted only if the NodePool
 records the decision, which only a hook response that Metacontroller has applied can put there.
@@ -7,17 +7,52 @@ records the decision, which only a hook response that Metacontroller has applied
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from hooks import names
+from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EvictPods
 from hooks.rotation.move.movable import may_be_evicted
 from hooks.rotation.move.terms import can_going_back_help, judge_replacement
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.workloads import workload_key
+
+_STEPS_OF_A_MOVE: Final = frozenset(
+    {Step.BEGIN_MOVE, Step.MOVE_PODS, Step.GO_BACK, Step.STOP_MOVE, Step.NEXT_ROUND}
+)
+
+
+def changes_a_move(obs: Observation, decision: Decision) -> bool:
+    """Return whether the decision makes a write that rests on a move's time limits, or ends the move."""
+    if decision.step is Step.DELETE:
+        return obs.lane.moves_first
+    return decision.step in _STEPS_OF_A_MOVE and bool(decision.writes)
+
+
+def is_request_current(
+    obs: Observation, pool: Pool | None, policies: tuple[Policy | InvalidPolicy, ...]
+) -> bool:
+    """Return whether the request shows the lane and the policy as the API server has them.
+
+    They say how long the Pods soak and when a Pod is late, which the other guards take on trust.
+    """
+    if pool is None:
+        return False
+    lane = pool.lane(obs.lane_number)
+    # An abort that the request does not show yet must not delay a return. It blocks any other eviction.
+    if obs.lane.abort is None:
+        lane = replace(lane, abort=None, leftovers=obs.lane.leftovers)
+    if lane != obs.lane:
+        return False
+    shown = resolve_governance(obs.policies, obs.pool.labels)
+    return resolve_governance(policies, pool.labels).policy == shown.policy
 
 
 def eviction_guard(write: EvictPods, pool: Pool | None, claim: Claim | None) -> Reason | None:
