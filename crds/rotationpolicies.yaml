@@ -83,6 +83,12 @@ spec:
                 replaced.
               type: object
               required: [nodePoolSelector, maintenanceWindows]
+              x-kubernetes-validations:
+                - rule: "!has(self.maxAge) || self.ageThreshold in ['auto', 'calendar']"
+                  message: maxAge cannot be combined with a fixed ageThreshold. Set ageThreshold to calendar, or remove maxAge
+                  messageExpression: "'maxAge (' + self.maxAge + ') cannot be combined with a fixed ageThreshold (' + self.ageThreshold + '). Set ageThreshold to calendar, or remove maxAge'"
+                  fieldPath: .maxAge
+                  reason: FieldValueInvalid
               properties:
                 nodePoolSelector:
                   description: >-
@@ -241,6 +247,18 @@ spec:
                   x-kubernetes-validations:
                     - rule: self == 'calendar' || self == 'auto' || duration(self) >= duration('1us')
                       message: ageThreshold must be auto, calendar or a duration greater than zero, such as 240h
+                maxAge:
+                  description: >-
+                    The age that nodes should not exceed, such as 720h. A node is due in its last maintenance
+                    window before this age, unless its expiry makes it due earlier. maxAge never forces a
+                    drain, so give the NodePool a longer expireAfter as a reserve. It cannot be combined with
+                    a fixed ageThreshold. By default, only expireAfter limits the age.
+                  type: string
+                  maxLength: 64
+                  pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                  x-kubernetes-validations:
+                    - rule: duration(self) >= duration('1us')
+                      message: maxAge must be a duration greater than zero, such as 720h
                 minRotationChances:
                   description: >-
                     The minimum number of maintenance windows in which noderotation can try to rotate a node
@@ -274,6 +292,39 @@ spec:
                     Nodes that have reached ageThreshold are rotated before drifted nodes. The default is
                     false.
                   type: boolean
+                drift:
+                  description: >-
+                    Configures how fast rotateDrifted rolls out a new image or template.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.soak) || !has(self.deadline) || duration(self.soak) < duration(self.deadline)"
+                      message: deadline must be longer than soak
+                      messageExpression: "'deadline (' + self.deadline + ') must be longer than soak (' + self.soak + ')'"
+                      fieldPath: .deadline
+                      reason: FieldValueInvalid
+                  properties:
+                    soak:
+                      description: >-
+                        How long a new image or template must run before it replaces more than a tenth of a
+                        NodePool's nodes, such as 20h. At least one node is rotated. By default, a rollout does
+                        not wait.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('1us')
+                          message: soak must be a duration greater than zero, such as 20h
+                    deadline:
+                      description: >-
+                        How long a node may stay Drifted, such as 168h. After that, every maintenance window is
+                        the node's last chance, in which noderotation overrides lasting blockers as
+                        safety.onLastChance allows. By default, only a node's expiry causes a last chance.
+                      type: string
+                      maxLength: 64
+                      pattern: ^[+-]?(0|((([0-9]+([.][0-9]*)?)|([.][0-9]+))(ns|us|µs|μs|ms|s|m|h))+)$
+                      x-kubernetes-validations:
+                        - rule: duration(self) >= duration('1us')
+                          message: deadline must be a duration greater than zero, such as 168h
                 strategy:
                   description: >-
                     Specifies the order in which a node is replaced. Surge waits until the successor is

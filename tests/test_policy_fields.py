@@ -38,6 +38,8 @@ BASE_VALUES: Final = {
     "maintenanceWindows[].end": "04:00",
     "exclusions[].end": "2027-01-04T00:00:00Z",
     "strategy": "Surge",
+    "ageThreshold": "calendar",
+    "drift.deadline": "13m",
 }
 """The base policy has the first value of each field, except where that is invalid or turns a field off."""
 METADATA: Final = {"name", "uid", "generation", "created"}
@@ -106,6 +108,9 @@ def variants(path: str) -> list[tuple[object, Policy]]:
     found: list[tuple[object, Policy]] = []
     for value in values_of(FIELDS[path]):
         spec = copy.deepcopy(base())
+        # A fixed threshold excludes that field.
+        if path == "ageThreshold":
+            del spec["maxAge"]
         put(spec, path, value)
         if isinstance(policy := parsed(spec), Policy):
             found.append((value, policy))

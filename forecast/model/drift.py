@@ -153,8 +153,7 @@ class _DriftingPool:
             self._drain(SimulatedNode(claim, claim.name, None, replaced=replaced), start)
 
     def _rank(self, node: SimulatedNode) -> tuple[bool, datetime, str]:
-        since = node.claim.drifted_at
-        since = since if isinstance(since, datetime) else node.claim.created
+        since = node.claim.drifted_at or node.claim.created
         return self._moves_from(node) is not None, since, node.claim.name
 
     def _tenants_of(self, node: SimulatedNode) -> list[Tenant]:

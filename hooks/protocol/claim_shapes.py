@@ -78,9 +78,10 @@ class ClaimSpec(TypedDict, total=False):
 
 
 class ClaimCondition(ConditionShape):
-    """A condition of a NodeClaim, with its reason."""
+    """A condition of a NodeClaim, with its reason and its time."""
 
     reason: NotRequired[str | None]
+    since: NotRequired[Annotated[str | None, Field(alias="lastTransitionTime")]]
 
 
 class ClaimStatus(TypedDict, total=False):

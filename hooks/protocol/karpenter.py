@@ -14,6 +14,7 @@ import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from fractions import Fraction
 from types import MappingProxyType
 from typing import Any, Final, Literal
@@ -118,7 +119,6 @@ def parse_nodeclaim(value: object) -> Claim:
         if allocatable is None
         else parse_quantities(allocatable, "status.allocatable"),
         launch_problem=condition_problem(status.get("conditions"), "Launched"),
-        drifted_at=transition_time(status.get("conditions"), _DRIFTED),
         capacity=parse_quantities(status.get("capacity"), "status.capacity") or None,
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("reason") or "")
@@ -156,6 +156,7 @@ def claim_from(shape: ClaimShape) -> Claim:
         ready=is_true.get(READY, False),
         registered=is_true.get(_REGISTERED, False),
         drifted=is_true.get(_DRIFTED, False),
+        drifted_at=_drifted_at(conditions) if is_true.get(_DRIFTED) else None,
         node_name=node_name,
         hostname=labels.get("hostname") or node_name,
         pool=labels.get("pool", ""),
@@ -191,6 +192,12 @@ def claim_from(shape: ClaimShape) -> Claim:
         moved_in_vain=annotations.get("moved_in_vain") == names.TRUE,
         due_requested=annotations.get("due") == names.TRUE,
     )
+
+
+def _drifted_at(conditions: Sequence[ClaimCondition]) -> datetime | None:
+    drifted = next(each for each in conditions if each["type"] == _DRIFTED)
+    at = parse_timestamp(drifted.get("since"))
+    return at if isinstance(at, datetime) else None
 
 
 def _disruption(conditions: Sequence[ClaimCondition]) -> str:

@@ -32,6 +32,7 @@ from hooks.protocol.manifest_errors import (
 )
 from hooks.protocol.policy_formats import AGE_KEYWORDS, CALENDAR
 from hooks.protocol.policy_shapes import (
+    DriftSpec,
     ExclusionPeriod,
     JobsSpec,
     LabelSelector,
@@ -180,6 +181,7 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
 def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Policy:
     surge, recreate = spec.surge, spec.strategy == "Recreate"
     safety = _safety(spec.safety or SafetySpec())
+    drift = spec.drift or DriftSpec()
     return Policy(
         name=name,
         selector=_selector(spec.node_pool_selector),
@@ -190,6 +192,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         if spec.age_threshold in AGE_KEYWORDS
         else parse_duration(spec.age_threshold),
         by_calendar=spec.age_threshold == CALENDAR,
+        max_age=_optional_duration(spec.max_age),
         chances=spec.min_rotation_chances,
         exclusions=tuple(_exclusion(part) for part in spec.exclusions or ()),
         suspend=spec.suspend,
@@ -209,6 +212,8 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         recreate=recreate,
         move_first=spec.strategy == "MoveFirst",
         rotate_drifted=bool(spec.rotate_drifted),
+        drift_soak=_optional_duration(drift.soak),
+        drift_deadline=_optional_duration(drift.deadline),
         rotate_ahead=bool(spec.rotate_ahead),
         safety=safety,
         pre_pull=_pre_pull(spec.pre_pull) if spec.pre_pull.enabled else None,

@@ -26,6 +26,8 @@ from pydantic_core import PydanticCustomError
 from hooks import names
 from hooks.protocol.common_fields import require_timestamp
 from hooks.protocol.policy_formats import (
+    AGE_KEYWORDS,
+    CALENDAR,
     AgeThreshold,
     HoldName,
     LabelKey,
@@ -42,6 +44,7 @@ from hooks.protocol.policy_formats import (
     is_label_key,
 )
 from hooks.protocol.suggestions import format_value
+from hooks.rotation.model.durations import parse_duration
 from hooks.rotation.model.holds import MAX_HOLD_QUERIES
 from hooks.rotation.model.lane import MAX_LANES
 
@@ -282,6 +285,25 @@ class JobsSpec(PolicyModel):
     max_closed_nodes: NodeCount | None = Field(default=None, alias="maxClosedNodes")
 
 
+class DriftSpec(PolicyModel):
+    """The ``spec.drift`` of a RotationPolicy."""
+
+    soak: PositiveDuration | None = None
+    deadline: PositiveDuration | None = None
+
+    @field_validator("deadline")
+    @classmethod
+    def _check_deadline_after_soak(cls, deadline: str | None, info: ValidationInfo) -> str | None:
+        soak = info.data.get("soak")
+        if soak and deadline and parse_duration(soak) >= parse_duration(deadline):
+            raise PydanticCustomError(
+                "empty",
+                f"must be longer than soak ({soak}), but is {deadline!r}. For example, write"
+                " `soak: 20h` and `deadline: 168h`",
+            )
+        return deadline
+
+
 class PolicySpec(PolicyModel):
     """The ``spec`` of a RotationPolicy."""
 
@@ -298,6 +320,7 @@ class PolicySpec(PolicyModel):
         max_length=64, alias="maintenanceWindows", json_schema_extra={"minItems": 1}
     )
     age_threshold: AgeThreshold = Field(default="auto", alias="ageThreshold")
+    max_age: PositiveDuration | None = Field(default=None, alias="maxAge")
     min_rotation_chances: int = Field(
         default=2, le=100_000, alias="minRotationChances", json_schema_extra={"minimum": 1}
     )
@@ -305,9 +328,22 @@ class PolicySpec(PolicyModel):
     suspend: bool = False
     dry_run: bool = Field(default=False, alias="dryRun")
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
+    drift: DriftSpec | None = None
     rotate_ahead: bool | None = Field(default=None, alias="rotateAhead")
     strategy: Literal["Surge", "MoveFirst", "Recreate"] | None = None
     surge: Surge = Field(default_factory=Surge.model_construct)
     safety: SafetySpec | None = None
     pre_pull: PrePullSpec = Field(default=PrePullSpec.model_construct(), alias="prePull")
     jobs: JobsSpec | None = None
+
+    @field_validator("max_age")
+    @classmethod
+    def _check_threshold_is_not_fixed(cls, max_age: str | None, info: ValidationInfo) -> str | None:
+        threshold = info.data.get("age_threshold", CALENDAR)
+        if max_age and threshold not in AGE_KEYWORDS:
+            raise PydanticCustomError(
+                "empty",
+                f"({max_age}) cannot be combined with a fixed ageThreshold ({threshold}). Set"
+                " ageThreshold to calendar, or remove maxAge",
+            )
+        return max_age

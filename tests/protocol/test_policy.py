@@ -118,6 +118,8 @@ def test_every_field_is_read() -> None:
                 datetime(2027, 3, 1, 9, tzinfo=UTC),
             ),
         ),
+        drift_soak=timedelta(hours=20),
+        drift_deadline=timedelta(hours=168),
         suspend=True,
         dry_run=True,
         ready_timeout=timedelta(minutes=90),
@@ -427,3 +429,20 @@ def test_two_queries_cannot_have_the_same_name() -> None:
     parsed = parse_policy({"metadata": {"name": "api"}, "spec": spec})
     assert isinstance(parsed, InvalidPolicy)
     assert "has the name 'down' twice" in parsed.problems[0].message
+
+
+@pytest.mark.parametrize(
+    ("name", "values"),
+    [
+        ("max-age-beside-fixed-threshold", ("720h", "240h")),
+        ("drift-deadline-equals-soak", ("24h", "1440m")),
+    ],
+)
+def test_fields_that_contradict_each_other_are_refused_with_both_values(
+    name: str, values: tuple[str, str]
+) -> None:
+    (case,) = (each for each in refused("bad") if each.name == name)
+    policy = parse_policy(case.value)
+    assert isinstance(policy, InvalidPolicy)
+    (problem,) = policy.problems
+    assert all(value in problem.message for value in values)

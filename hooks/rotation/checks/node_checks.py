@@ -156,7 +156,7 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
     probe = situation.pool.drift_probe
     if probe is None or probe.claim not in situation.claims_of_other_lanes:
         return None
-    suspect = candidate.only_drifted and drifted_early(candidate.reader, candidate.claim)
+    suspect = candidate.only_drifted and drifted_early(candidate.claim)
     if not suspect or not situation.policy.safety.enforce:
         return None
     detail = (

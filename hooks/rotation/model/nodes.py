@@ -52,6 +52,8 @@ class Claim:
     ready: bool = False
     registered: bool = False
     drifted: bool = False
+    drifted_at: datetime | None = None
+    """When the NodeClaim became Drifted, or None if it is not Drifted or the time is unknown."""
     node_name: str = ""
     hostname: str = ""
     """The NodeClaim's ``kubernetes.io/hostname`` label, or the name of its Node if the label is missing."""
@@ -81,7 +83,7 @@ class Claim:
     failure_cause: str = ""
     moved_in_vain: bool = False
     due_requested: bool = False
-    # The next six fields are set only if the NodeClaim was read from the API server. They are empty if the
+    # The next five fields are set only if the NodeClaim was read from the API server. They are empty if the
     # NodeClaim came from Metacontroller's request.
     requirements: tuple[Requirement, ...] = ()
     allocatable: Resources | None = None
@@ -89,8 +91,6 @@ class Claim:
     capacity: Resources | None = None
     launch_problem: str = ""
     """The message of a ``Launched`` condition that is not true."""
-    drifted_at: ParsedTime = None
-    """When the ``Drifted`` condition last changed."""
     # The last four fields are set whatever the source of the NodeClaim is.
     zone: str = field(default="", compare=False)
     capacity_type: str = field(default="", compare=False)

@@ -101,6 +101,7 @@ class Policy:
     # None stands for `ageThreshold: auto`, or for `calendar` if `by_calendar` is set.
     age_threshold: timedelta | None = None
     by_calendar: bool = False
+    max_age: timedelta | None = None
     chances: int = 2
     exclusions: tuple[Exclusion, ...] = ()
     suspend: bool = False
@@ -126,6 +127,8 @@ class Policy:
     move_first: bool = False
     """Whether a surge moves the Pods before it deletes the old node (``strategy: MoveFirst``)."""
     rotate_drifted: bool = False
+    drift_soak: timedelta | None = None
+    drift_deadline: timedelta | None = None
     rotate_ahead: bool = False
     safety: Safety = Safety()
     pre_pull: PrePull | None = None

@@ -13,7 +13,6 @@ from itertools import accumulate, islice
 from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate, Situation
-from hooks.rotation.checks.drift import drifted_since
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodes import Claim
@@ -44,7 +43,7 @@ def fresh_drift_blocker(candidate: Candidate) -> StartBlocker | None:
     situation = candidate.situation
     if not _reorders(situation.policy) or situation.pool.active_lanes or not candidate.only_drifted:
         return None
-    at = drifted_since(candidate.reader, candidate.claim)
+    at = candidate.claim.drifted_at
     if at is None or not ZERO <= situation.now - at < DRIFT_DELAY:
         return None
     detail = "The rotation starts in a moment, unless Karpenter marks a node as Drifted that should go first"

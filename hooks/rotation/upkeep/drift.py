@@ -25,7 +25,7 @@ from hooks.rotation.state.records import to_annotation
 def record_drift_start(view: View, claim: Claim) -> Changes:
     """Return the annotations for a rotation that starts only because the NodeClaim has drifted."""
     changes: Changes = {names.FOR_DRIFT: claim.name}
-    if view.pool.drift_probe is None and drifted_early(view.reader, claim):
+    if view.pool.drift_probe is None and drifted_early(claim):
         probe = DriftProbe(claim.name, view.now.replace(microsecond=0), view.pool.template_hash)
         changes[names.DRIFT_PROBE] = to_annotation(probe)
     return changes
@@ -65,7 +65,7 @@ def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
     # Under Recreate, the successor can be created shortly after the rotation has ended.
     age = timedelta(0) if probe.ended is None else view.now - probe.ended - SYNC_MARGIN
     for claim in newer:
-        if claim.created <= view.now - max(age, timedelta(0)) and drifted_early(view.reader, claim):
+        if claim.created <= view.now - max(age, timedelta(0)) and drifted_early(claim):
             return replace(probe, looping=claim.name)
     if probe.ended is None and all(lane.anchor != probe.claim for lane in view.pool.active_lanes):
         return replace(probe, ended=view.now.replace(microsecond=0))

@@ -145,7 +145,7 @@ def _is_outdated(view: View, record: VerificationRecord, claim: Claim) -> bool:
     # A node that was Drifted from its creation would be replaced by another such node, again and again.
     if claim.node_name == record.successor:
         return not record.drifted
-    return not drifted_early(view.reader, claim)
+    return not drifted_early(claim)
 
 
 # --- The end of the halt. ---

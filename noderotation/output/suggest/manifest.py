@@ -89,11 +89,13 @@ def _settings(policy: Policy) -> Fields:
         ],
         "strategy": policy.strategy,
         "ageThreshold": "calendar" if policy.by_calendar else policy.age_threshold,
+        "maxAge": policy.max_age,
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,
         "dryRun": policy.dry_run,
         "rotateAhead": policy.rotate_ahead,
         "rotateDrifted": policy.rotate_drifted,
+        "drift": {"soak": policy.drift_soak, "deadline": policy.drift_deadline},
         "surge": {
             "parallelism": policy.parallelism,
             "cordon": None if policy.cordon is None else policy.cordon.value,
