@@ -15,7 +15,7 @@ from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.policy.due import is_due, is_due_without_drift, is_requested
-from hooks.rotation.policy.timetable import backoff_end
+from hooks.rotation.policy.waits import backoff_end
 
 _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
 """The longest simulated wait before a node's due time is computed again.
@@ -71,7 +71,11 @@ class NodeLives:
             if node.skip_cause is None:
                 self.enqueue(node)
                 model.schedule_sync(now)
-            if timetable.retry_at(claim) < (rested := backoff_end(model.policy, claim)) > now:
+            if (
+                now
+                < (rested := backoff_end(model.policy, claim))
+                > timetable.next_attempt(claim).until
+            ):
                 # The node regains its place in the queue when its whole back-off is over.
                 model.events.schedule_at(rested, partial(self.enqueue_when_due, node))
             if not drifted:

@@ -15,16 +15,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.move.retries import (
-    next_attempt_at,
-    nodepool_waits_until,
-    return_against_the_revision,
-    returns_of_workloads,
-    revision_blocks_until,
-)
 from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.waits import Scope, returns_of_workloads
 from hooks.rotation.state.halt import name_image
 from hooks.rotation.state.workloads import workloads_on
 
@@ -35,7 +29,7 @@ class PoolWait:
 
     points_to: Cause
     until: datetime | None
-    """Before this time no rotation starts. None means that only the wait for a repair is left."""
+    """When the wait of this window ends, or None if only the wait for a repair is left."""
     blamed: Return | None
     """The return whose revision the nodes avoid until it is repaired, or until their last windows."""
 
@@ -45,12 +39,12 @@ class PoolWait:
         sentences = []
         if self.until is not None:
             sentences.append(
-                f"No further rotation starts before {local(self.until, UTC)}, because"
+                f"Nodes that have a later window wait until {local(self.until, UTC)}, because"
                 f" {EVIDENCE_OF_RETURNS[self.points_to]}."
             )
         if self.blamed is not None:
             sentences.append(
-                "Each node waits for another image or template, but no longer than until its last"
+                "Each node waits for another image or template, but no longer than a week or until its last"
                 " window. Moved Pods have failed on new nodes whose image is"
                 f" {name_image(self.blamed.revision)}."
             )
@@ -63,12 +57,11 @@ class PoolWait:
 
 def pool_wait_of(pool: Pool, policy: Policy, now: datetime) -> PoolWait | None:
     """Return why returns make all nodes of the NodePool wait, or None if they do not."""
-    if not policy.move_first or not pool.returns.moves:
-        return None
-    until, cause = nodepool_waits_until(Timetable(policy, pool, now), pool)
-    blamed = return_against_the_revision(pool, policy.safety)
-    if now < until:
-        return PoolWait(cause, until, blamed)
+    waits = Timetable(policy, pool, now).nodepool_waits
+    blamed = next((each.returns[-1] for each in waits if each.scope is Scope.REVISION), None)
+    current = (each for each in waits if each.scope is Scope.NODEPOOL and now < each.until)
+    if wait := max(current, key=lambda each: each.until, default=None):
+        return PoolWait(wait.points_to, wait.until, blamed)
     return None if blamed is None else PoolWait(Cause.REVISION, None, blamed)
 
 
@@ -120,18 +113,14 @@ def returned_nodes_of(
     if not policy.move_first or not pool.returns.moves:
         return
     timetable = Timetable(policy, pool, now)
-    for name in dict.fromkeys(each.claim for each in pool.returns.moves):
+    for name in dict.fromkeys(each.claim for each in pool.returns.standing):
         claim = fleet.claim(name)
         if claim is None or claim.deleting:
             continue
         own = pool.returns.of_claim(name)
         of_workloads = returns_of_workloads(fleet.pools(), workloads_on(fleet, claim.node_name))
-        waits = [next_attempt_at(timetable, claim, each) for each in (own, *of_workloads)]
-        if latest := return_against_the_revision(pool, policy.safety):
-            waits.append(revision_blocks_until(timetable, latest, claim))
-        opens = timetable.calendar.first_open(
-            max(now, nodepool_waits_until(timetable, pool)[0], *waits)
-        )
+        wait = timetable.next_attempt(claim, of_workloads)
+        opens = timetable.calendar.first_open(max(now, wait.until))
         expiry = deadline(claim)
         next_attempt = opens if opens < (expiry or NEVER) else None
         yield ReturnedNode(claim, own[-1], len(own), expiry, next_attempt)

@@ -11,8 +11,8 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reason_traits import Harm
-from hooks.rotation.move.retries import is_in_last_window
 from hooks.rotation.move_context import OVERTIME
+from hooks.rotation.policy.schedule import drift_deadline
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,8 +46,9 @@ def terms_of_move(
     overdue = add_clamped(closes, OVERTIME)
     # A node with a hazard is rotated only on its last chance.
     has_hazard = bool(node.load.hazards_at(start))
-    is_last_chance = has_hazard or is_in_last_window(situation.timetable, node.claim, start)
-    if is_last_chance or calendar.first_open(overdue) <= overdue:
+    is_for_expiry = has_hazard and start < drift_deadline(policy, node.claim)
+    is_about_to_expire = is_for_expiry or situation.timetable.is_in_last_window(node.claim, start)
+    if is_about_to_expire or calendar.first_open(overdue) <= overdue:
         closes = NEVER
     soak = policy.safety.canary_soak if is_canary else ZERO
     return MoveTerms(

@@ -16,7 +16,7 @@ from forecast.model.move_terms import MoveTerms, terms_of_move
 from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Attempt, Cause, NodeLoad, SimulatedNode
 from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.move_checks import has_failed_before
+from hooks.rotation.checks.retries import has_failed_before
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.nodes import ClaimState

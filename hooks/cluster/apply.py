@@ -264,9 +264,13 @@ class Applier:
 
     def _undo_restarts(self, write: UndoRestarts) -> Reason | None:
         refusal = None
-        for restart in find_restarts(self._api, write.node):
+        for restart in find_restarts(self._api, write.node, write.to_evict):
             meta = restart.deployment["metadata"]
-            operations = restart.undo_patch(restart.deployment, write.now)
+            operations = restart.undo_patch(
+                restart.deployment, write.now, pod_stays=not write.to_evict
+            )
+            if not operations:
+                continue
             try:
                 with suppress(NotFound), _writing("patch", "Deployment", meta["name"]):
                     self._api.patch_deployment(meta["namespace"], meta["name"], operations)

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from copy import deepcopy
 from dataclasses import dataclass
 from datetime import datetime
@@ -33,13 +33,13 @@ class Restart:
     replica_set: Json
     pod_uid: str
 
-    def undo_patch(self, deployment: Json, now: datetime) -> list[Json]:
+    def undo_patch(self, deployment: Json, now: datetime, *, pod_stays: bool = True) -> list[Json]:
         """Return the JSON Patch that undoes the restart in ``deployment``, which may be a newer copy."""
         parsed = parse_api_object(parse_deployment, "a Deployment", deployment)
         if parsed.last_pod_uid != self.pod_uid:
             return []
         replica_set = parse_api_object(parse_replica_set, "a ReplicaSet", self.replica_set)
-        undo = plan_undo(parsed, replica_set, now)
+        undo = plan_undo(parsed, replica_set, now, pod_stays=pod_stays)
         wanted = deepcopy(deployment)
         update_map(wanted, ["metadata", "annotations"], undo.annotations)
         if undo.restores_template:
@@ -48,11 +48,13 @@ class Restart:
         return patch_between(deployment, wanted)
 
 
-def find_restarts(api: Api, node: str) -> Iterator[Restart]:
-    """Yield each restart that was requested for a Pod that still runs on the Node."""
+def find_restarts(api: Api, node: str, uids: Collection[str] = ()) -> Iterator[Restart]:
+    """Yield each restart that was requested for a Pod that still runs on the Node, or for one of ``uids``."""
     deployments: dict[tuple[str, str], list[Pod]] = {}
     for obj in api.list_pods_on(node):
         pod = parse_api_object(parse_pod_leniently, f"a Pod on Node {node}", obj)
+        if uids and pod.uid not in uids:
+            continue
         if not pod.deleting and (name := deployment_name(pod)):
             deployments.setdefault((pod.namespace, name), []).append(pod)
     for (namespace, name), pods in deployments.items():

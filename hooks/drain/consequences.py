@@ -28,7 +28,7 @@ PROBE_ANSWER: Final = "The eviction webhook received the test request of noderot
 """The warning by which ``noderotation doctor`` recognizes that the API server has called the webhook."""
 ADVICE: Final = {
     Obstacle.PAUSED: "Resume the Deployment",
-    Obstacle.TYPE: "Set the field to RollingUpdate",
+    Obstacle.TYPE: "If two Pods may run at once, set the field to RollingUpdate",
     Obstacle.SURGE: "Set the field to 1 or more",
     Obstacle.UNAVAILABLE: "Set the field to 0",
 }

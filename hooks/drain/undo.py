@@ -1,4 +1,4 @@
-"""Takes back the rollout that an eviction has requested, when the old Pod is going to stay after all.
+"""Takes back the rollout that an eviction has requested, when the old Pod stays or has to stop first.
 
 If the request stayed, the Deployment would keep a second Pod that cannot start. The next eviction would also
 count as a repeated one, and would be allowed although the old Pod is the only one that works.
@@ -25,15 +25,19 @@ class Undo:
     """Whether the Pod template gets the annotations of the old Pod's ReplicaSet again."""
 
 
-def plan_undo(deployment: Deployment, replica_set: ReplicaSet, now: datetime) -> Undo:
+def plan_undo(
+    deployment: Deployment, replica_set: ReplicaSet, now: datetime, *, pod_stays: bool = True
+) -> Undo:
     """Return the changes for a Deployment whose ``last-pod-uid`` names a running Pod of ``replica_set``."""
-    annotations = {
+    annotations: dict[str, str | None] = {
         names.DRAIN_RESTARTED_AT: None,
         names.DRAIN_ROLLED_FOR: None,
-        names.DRAIN_LAST_POD_UID: None,
-        # This makes the webhook forget that it has denied the Pod's eviction.
-        names.DRAIN_WITHDRAWN_AT: format_stamp(now),
     }
+    # Otherwise the next eviction counts as a repeated one, which the webhook allows.
+    if pod_stays:
+        annotations[names.DRAIN_LAST_POD_UID] = None
+        # This makes the webhook forget that it has denied the Pod's eviction.
+        annotations[names.DRAIN_WITHDRAWN_AT] = format_stamp(now)
     is_own = deployment.rolled_for is not None and deployment.last_restart == deployment.rolled_for
     # A template that a user has changed since then is left alone.
     is_only_change = _without_restart(deployment.template) == _without_restart(replica_set.template)

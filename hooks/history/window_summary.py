@@ -164,7 +164,7 @@ def _troubles(window: ClosedWindow) -> Iterator[str]:
     """Yield a sentence for each kind of trouble that lasts beyond the window."""
     if running := sum(len(pool.active_lanes) for pool in window.pools):
         yield f"Rotations still in progress: {running}."
-    if returned := [p.name for p in window.pools if p.returns.moves]:
+    if returned := [p.name for p in window.pools if p.returns.standing]:
         yield f"NodePools that keep a node after a return: {format_name_list(returned, _MAX_NAMES)}."
     if halted := [pool.name for pool in window.pools if halt_of(pool, window.policy)]:
         yield f"Halted NodePools: {format_name_list(halted, _MAX_NAMES)}."

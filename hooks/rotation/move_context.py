@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
@@ -14,6 +15,7 @@ from hooks.rotation.context import GovernedRotation
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.model.durations import SECOND, add_clamped, format_go_duration
 from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.going_back import is_return_over
@@ -21,9 +23,9 @@ from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.lateness import with_outcome
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress, read_progress
-from hooks.rotation.move.retries import is_in_last_window
 from hooks.rotation.move.wording import describe_given_up, describe_refusal
 from hooks.rotation.policy.calendar import calendar_of
+from hooks.rotation.policy.schedule import drift_deadline
 
 OVERTIME: Final = timedelta(hours=1)
 """How long after the end of its maintenance window a move still evicts Pods."""
@@ -43,6 +45,23 @@ def stored_ending(reason: str, cause: str) -> Ending:
     )
 
 
+def is_last_chance(rotation: GovernedRotation, started: datetime) -> bool:
+    """Return whether the move that began at ``started`` is its node's last chance."""
+    return _is_past_drift_deadline(rotation) or _is_about_to_expire(rotation, started)
+
+
+def _is_past_drift_deadline(rotation: GovernedRotation) -> bool:
+    return rotation.now >= drift_deadline(rotation.policy, rotation.claim)
+
+
+def _is_about_to_expire(rotation: GovernedRotation, started: datetime) -> bool:
+    # The lane does not record which of the two deadlines has caused its last chance.
+    if rotation.lane.last_chance == rotation.claim.name and not _is_past_drift_deadline(rotation):
+        return True
+    timetable = rotation.governed.situation.timetable
+    return timetable.is_in_last_window(rotation.claim, rotation.started_at or started)
+
+
 class MovingRotation(GovernedRotation):
     """A rotation whose Pods are being moved. Its NodeClaim has been read from the API server in this sync."""
 
@@ -58,13 +77,24 @@ class MovingRotation(GovernedRotation):
             workloads = read_progress(
                 self.reader, self.move, self.claim.node_name, self.patience, self.now
             )
+            may_force = self._may_stop_pods_first(workloads)
             return [
-                with_outcome(self.reader, e, self.move, self.safety, self.now) for e in workloads
+                with_outcome(
+                    self.reader, each, self.move, self.safety, self.now, may_force=may_force
+                )
+                for each in workloads
             ]
         except ReadTimeoutError:
             raise
         except ReadError as error:
             return error
+
+    def _may_stop_pods_first(self, workloads: Sequence[Progress]) -> bool:
+        """Return whether the node cannot wait, and other workloads show that the new revision works."""
+        if self.safety.on_last_chance is OnLastChance.EXPIRE or not self.is_last_chance:
+            return False
+        is_proven = self.lane.to_verify is not None and not self.lane.to_verify.tests_revision
+        return is_proven or has_scout_arrived(self.move, workloads)
 
     @property
     def read_error(self) -> ReadError | None:
@@ -88,11 +118,8 @@ class MovingRotation(GovernedRotation):
 
     @lazy
     def is_last_chance(self) -> bool:
-        """Whether the node expires unless this attempt rotates it."""
-        if self.lane.last_chance == self.claim.name:
-            return True
-        timetable = self.governed.situation.timetable
-        return is_in_last_window(timetable, self.claim, self.started_at or self.move.started)
+        """Whether the node expires unless this attempt rotates it, or has passed its drift deadline."""
+        return is_last_chance(self, self.move.started)
 
     @lazy
     def unfinished(self) -> list[Progress]:
@@ -247,7 +274,7 @@ class MovingRotation(GovernedRotation):
     def _end_of_window(self) -> Ending | None:
         recently = self.now - OVERTIME
         if (
-            self.is_last_chance
+            _is_about_to_expire(self, self.move.started)
             or calendar_of(self.policy, recently).first_open(recently) <= self.now
         ):
             return None

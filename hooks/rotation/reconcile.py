@@ -16,7 +16,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from hooks import names
 from hooks.rotation.checks.guards import may_delete_without_successor
-from hooks.rotation.checks.node_checks import backoff_is_over
+from hooks.rotation.checks.retries import node_may_be_tried_again
 from hooks.rotation.context import Governed, GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import Decision, Step, Upkeep
 from hooks.rotation.model.moves import MoveState
@@ -157,7 +157,7 @@ def _is_marked_draining(rotation: Rotation) -> bool:
 
 def _has_not_begun(rotation: GovernedRotation) -> bool:
     """Return whether the NodePool's annotations name a node to rotate that is still untouched."""
-    backoff = backoff_is_over(rotation.governed.situation, rotation.claim)
+    backoff = node_may_be_tried_again(rotation.governed.situation, rotation.claim)
     # A failed NodeClaim whose retry delay is over counts like one that has no `state` annotation.
     may_retry = rotation.is_state(ClaimState.FAILED) and backoff is None
     # The NodePool must list the workloads that the rotation will move.

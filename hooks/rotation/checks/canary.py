@@ -23,7 +23,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.move.retries import slow_anywhere
+from hooks.rotation.move.terms import slow_anywhere
 from hooks.rotation.state.workloads import workload_key
 
 

@@ -21,7 +21,6 @@ from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.lane import MAX_WAITING, Lane, Mode
-from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
@@ -30,7 +29,6 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.move.retries import return_against_the_revision
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead, ahead_of
 from hooks.rotation.policy.backlog import Backlog, backlog_of
 from hooks.rotation.policy.due import is_due_without_drift
@@ -104,15 +102,6 @@ class PoolSituation:
     def schedule(self) -> Schedule:
         """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
         return self.timetable.schedule
-
-    @lazy
-    def return_against_the_revision(self) -> Return | None:
-        """The last of the returns that show that the NodePool's new revision is at fault, or None."""
-        return (
-            return_against_the_revision(self.pool, self.policy.safety)
-            if self.policy.move_first
-            else None
-        )
 
     @lazy
     def other_lanes(self) -> list[Lane]:

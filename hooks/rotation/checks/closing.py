@@ -23,7 +23,7 @@ from hooks.rotation.checks.hazards import (
     queued_for,
 )
 from hooks.rotation.checks.jobs import awaited_pods, is_awaited
-from hooks.rotation.checks.node_checks import backoff_is_over
+from hooks.rotation.checks.retries import node_may_be_tried_again
 from hooks.rotation.checks.workload_checks import workloads_not_reserved
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.durations import add_clamped
@@ -121,7 +121,7 @@ def _rotation_obstacle(candidate: Candidate, jobs: Jobs) -> str:
     blocker = start.candidate_blocker(candidate, start.NODE_CHECKS)
     if blocker is not None:
         return f"the node is skipped for another reason ({blocker.counted_as})"
-    if candidate.claim.pre_pull and backoff_is_over(candidate.situation, candidate.claim):
+    if candidate.claim.pre_pull and node_may_be_tried_again(candidate.situation, candidate.claim):
         # A missing image fails every attempt, so the Node would keep the other Nodes from being closed.
         return "the node's pre-pull has failed, and its rotation is in its backoff"
     has_placeholder = any(pod.node_name == node.name for pod in obs.placeholders)

@@ -12,10 +12,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.checks.hazards import health_unknown
-from hooks.rotation.health.blame import Witness, against_the_revision, blame
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.health.recovery import quote_pod
 from hooks.rotation.health.verdict import RECENT, time_to_fail
+from hooks.rotation.model.blame import Witness, against_the_revision, blame, witnesses_of
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.nodepool import Pool
@@ -24,7 +24,6 @@ from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.move.retries import witnesses_of
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import workload_key
 

@@ -15,18 +15,14 @@ from __future__ import annotations
 
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
-from hooks.rotation.checks.move_checks import (
-    move_is_permitted,
-    node_may_be_tried_again,
-    returns_allow_rotations,
-    revision_is_not_at_fault,
-)
+from hooks.rotation.checks.move_checks import move_is_permitted
 from hooks.rotation.checks.pool_checks import (
     last_rotation_is_verified,
     not_halted,
     records_are_valid,
 )
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
+from hooks.rotation.checks.retries import node_may_be_tried_again, returns_allow_rotations
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.moves import MoveState
@@ -100,16 +96,16 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     )
     has_just_returned = claim.state is None and bool(situation.pool.returns.of_claim(claim.name))
     # After a return, the response that ends the rotation may have been lost.
-    if blocker is None and has_just_returned:
-        if not situation.policy.move_first:
-            return Reason.MODE_CHANGED
-        blocker = node_may_be_tried_again(situation, claim)
+    if blocker is None and has_just_returned and not situation.policy.move_first:
+        return Reason.MODE_CHANGED
     # So may the response that ends a stopped move. The next attempt must wait for the moved Pods.
     if blocker is None and claim.state is None and _verifies_own_attempt(situation.lane):
         blocker = last_rotation_is_verified(situation)
-    # Another lane's return, or this attempt's own successor, can show that a move would fail.
+    # That return, another lane's return, or this attempt's own successor can show that a move would fail.
     if blocker is None and claim.move is None:
-        blocker = returns_allow_rotations(situation) or revision_is_not_at_fault(situation, claim)
+        blocker = returns_allow_rotations(situation)
+    if blocker is None and claim.move is None and claim.state is not ClaimState.FAILED:
+        blocker = node_may_be_tried_again(situation, claim)
     if blocker is not None:
         return blocker.reason
     if situation.lane.for_drift == claim.name and not is_due(

@@ -71,7 +71,7 @@ from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, Rea
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.movable import hung_pods, pods_that_close
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
-from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.schedule import deadline, drift_deadline
 
 HAZARD_REASONS: Final = tuple(reason for reason in Reason if reason.traits.harm)
 """The reasons why a drain is harmful. If several apply to a node, the first one is reported."""
@@ -208,15 +208,18 @@ def describe_outlook(hazards: Sequence[Hazard], policy: Policy, claim: Claim, no
         )
     if policy.safety.on_last_chance is OnLastChance.EXPIRE:
         return f"{postpones}, even if the node expires first (onLastChance: Expire)"
-    if deadline(claim) is None:
+    overdue = drift_deadline(policy, claim)
+    if deadline(claim) is None and overdue == NEVER:
         return postpones
     if queued_for(policy, claim, hazards, now).not_before < NEVER:
+        if overdue < (deadline(claim) or NEVER):
+            after = f"{format_timestamp(overdue)} (drift.deadline)"
+            return f"{postpones}, but rotates the node anyway in a window after {after}"
         return f"{postpones}, but rotates the node anyway if it is about to expire"
     doubt = max(hazards, key=lambda each: each.outlook.lasting_from).outlook.doubt
     because = f", because {doubt[:_MAX_DOUBT_LENGTH]}" if doubt else ""
-    return (
-        f"noderotation will not force the drain{because}. If this lasts, Karpenter expires the node"
-    )
+    end = "" if deadline(claim) is None else ". If this lasts, Karpenter expires the node"
+    return f"noderotation will not force the drain{because}{end}"
 
 
 def is_last_chance(

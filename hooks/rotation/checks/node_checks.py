@@ -16,14 +16,13 @@ from hooks.rotation.checks.hazards import JOB_REASONS, Hazard, blocking_hazard, 
 from hooks.rotation.checks.jobs import describe_endless_wait
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import ALWAYS, NEVER, format_timestamp
+from hooks.rotation.model.durations import ALWAYS
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
-from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.lanes import belongs_to_other_lane
 
 # These blockers are built once, because a NodePool can be large.
@@ -61,29 +60,6 @@ def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
         situation.policy.rotate_ahead and situation.is_due_early(claim)
     )
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
-
-
-def backoff_is_over(situation: Situation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker if the NodeClaim's last rotation attempt failed too recently to retry, else None."""
-    if claim.state is not ClaimState.FAILED or claim.failed_at is None:
-        return None
-    # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
-    if isinstance(claim.failed_at, Malformed):
-        detail = (
-            f"The annotation {names.FAILED_AT} has the invalid value {claim.failed_at.text[:64]!r}."
-            " Remove the annotation to allow the next attempt"
-        )
-        return StartBlocker(Reason.BACKING_OFF, detail=detail, skip=SkipReason.IN_BACKOFF)
-    until = situation.timetable.retry_at(claim)
-    if situation.now >= until:
-        return None
-    opens = situation.timetable.calendar.first_open(until)
-    detail = "The node is in its back-off after a failed attempt. " + (
-        f"The next attempt can start at {format_timestamp(opens)}"
-        if opens < (deadline(claim) or NEVER)
-        else "No maintenance window is left for another attempt"
-    )
-    return StartBlocker(Reason.BACKING_OFF, until, detail, skip=SkipReason.IN_BACKOFF)
 
 
 def node_exists(candidate: Candidate) -> StartBlocker | None:

@@ -23,15 +23,8 @@ from hooks.rotation.checks.capacity_checks import (
     pool_can_surge,
 )
 from hooks.rotation.checks.long_queue import no_unscheduled_pods_in_long_queue
-from hooks.rotation.checks.move_checks import (
-    move_is_permitted,
-    node_may_be_tried_again,
-    returns_allow_rotations,
-    revision_is_not_at_fault,
-    workloads_may_be_tried_again,
-)
+from hooks.rotation.checks.move_checks import move_is_permitted
 from hooks.rotation.checks.node_checks import (
-    backoff_is_over,
     claim_is_due,
     claim_is_idle,
     claim_is_ready,
@@ -64,6 +57,11 @@ from hooks.rotation.checks.pool_checks import (
     records_are_valid,
     server_not_suspended,
     window_is_open,
+)
+from hooks.rotation.checks.retries import (
+    node_may_be_tried_again,
+    returns_allow_rotations,
+    workloads_may_be_tried_again,
 )
 from hooks.rotation.checks.workload_checks import (
     no_earlier_deadline_waits,
@@ -157,9 +155,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     ClaimCheck(claim_is_idle),
     ClaimCheck(claim_is_ready),
     ClaimCheck(claim_is_due),
-    ClaimCheck(backoff_is_over),
     ClaimCheck(node_may_be_tried_again),
-    ClaimCheck(revision_is_not_at_fault),
     ClaimCheck(move_is_permitted),
     NodeCheck(node_exists),
     NodeCheck(not_opted_out),

@@ -94,7 +94,7 @@ def no_other_size_awaits_a_node(candidate: Candidate) -> StartBlocker | None:
     if not rivals:
         return None
     # In a node's last window, a spare node is the smaller risk.
-    if candidate.situation.timetable.windows_left(claim, now) <= 1:
+    if candidate.situation.timetable.is_in_last_window(claim, now):
         return None
     detail = (
         f"This rotation waits until NodeClaim {rivals[0].name} has its successor. "

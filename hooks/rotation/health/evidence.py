@@ -6,7 +6,6 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from hooks.rotation.health.blame import Witness, fails_on_old_node_too
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
 from hooks.rotation.health.recovery import (
     has_only_failed,
@@ -15,7 +14,9 @@ from hooks.rotation.health.recovery import (
     moved_pods,
     pods_after_drain,
 )
+from hooks.rotation.health.siblings import fails_on_old_node_too
 from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.model.blame import Witness
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Safety

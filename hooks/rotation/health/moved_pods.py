@@ -12,7 +12,6 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from hooks.rotation.health.blame import fails_on_old_node_too
 from hooks.rotation.health.controllers import (
     read_health,
     read_pods,
@@ -22,6 +21,7 @@ from hooks.rotation.health.recovery import (
     terms_after_drain,
 )
 from hooks.rotation.health.revisions import claim_of_node
+from hooks.rotation.health.siblings import fails_on_old_node_too
 from hooks.rotation.health.verdict import RECENT, Terms, judge
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
 from hooks.rotation.model.nodepool import Pool

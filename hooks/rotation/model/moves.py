@@ -55,6 +55,8 @@ class MovingWorkload:
     """Whether a Pod had crashed or relapsed shortly before the move."""
     is_slow_anywhere: bool = False
     """Whether a Pod has been just as unready after a return, in this move or an earlier one."""
+    stops_first: bool = False
+    """Whether the only Pod is evicted without a second one. See :mod:`hooks.rotation.move.overlap`."""
     since: datetime | None = None
     """When the current wait began, or None if the workload is done or its turn has not come."""
     awaits_replacement: bool = False
@@ -89,6 +91,9 @@ class FailedWorkload:
     works_on_old_node: bool = False
     is_rejected: bool = False
     """Whether the node's runtime refused the Pod, which no trouble outside the node explains."""
+    workload: Workload | None = None
+    """The controller, without its numbers of Pods. Releases before 0.6.0 have not recorded it."""
+    versions: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,11 +143,18 @@ class MoveState:
         failed.sort(key=lambda each: each.points_to is Cause.WORKLOAD)
         found = (
             FailedWorkload(
-                each.key, each.points_to, each.works_on_old_node, each.sign is Sign.START_ERROR
+                each.key,
+                each.points_to,
+                each.works_on_old_node,
+                is_rejected=each.sign is Sign.START_ERROR,
+                workload=each.workload._replace(ready=0, unready=0),
+                versions=each.versions,
             )
             for each in failed
         )
-        return tuple(dict.fromkeys(found))[:_MAX_FAILURES]
+        # The members of a quorum count as one workload.
+        distinct = {(each.key, each.points_to): each for each in found}
+        return tuple(distinct.values())[:_MAX_FAILURES]
 
     @property
     def total_pods(self) -> int:
@@ -179,6 +191,8 @@ class Return:
     """The successor's revision, if that differs from the old node's and no newer one has appeared."""
     revision_gone: datetime | None = None
     """Since when the NodePool has had no node of that revision, so that a repair could go unnoticed."""
+    superseded: bool = False
+    """Whether a newer revision has ended the wait. The entry then only keeps its Nodes as they are."""
 
     @property
     def kept_nodes(self) -> tuple[str, ...]:
@@ -193,9 +207,14 @@ class Returns:
     moves: tuple[Return, ...] = ()
 
     @property
+    def standing(self) -> tuple[Return, ...]:
+        """The returns whose evidence still stands."""
+        return tuple(each for each in self.moves if not each.superseded)
+
+    @property
     def latest_of_each_node(self) -> tuple[Return, ...]:
-        """The last return of each NodeClaim."""
-        return tuple({each.claim: each for each in self.moves}.values())
+        """The last standing return of each NodeClaim."""
+        return tuple({each.claim: each for each in self.standing}.values())
 
     def of_claim(self, claim: str) -> list[Return]:
         """Return the returns to the node of the named NodeClaim."""

@@ -26,7 +26,9 @@ MORE_TIME: Final = (
     "Add or lengthen maintenanceWindows, so that the node is rotated before it expires."
 )
 """The advice about timing when no single change has helped in a simulation."""
-_AFTER_RETURN: Final = "Fix the cause, and run `noderotation resume POOL`."
+_AFTER_RETURN: Final = (
+    "Fix the cause. To try again in the next window, run `noderotation resume POOL`."
+)
 _PREVIEW: Final = "To preview the rotations first, run `noderotation plan --as-if-active`."
 
 
@@ -335,6 +337,10 @@ class Reason(StrEnum):
     MOVE_STARTED = stage(
         "MoveStarted", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Normal"),
         meaning="noderotation is about to evict the first Pods",
+    )
+    POD_STOPS_FIRST = stage(
+        "PodStopsFirst", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
+        meaning="a Deployment's only Pod is evicted first, because a second Pod cannot work beside it",
     )
     MOVING_PODS = stage(
         "MovingPods", Topic.PROGRESS, OnDelete.STEP_BACK, event=None,

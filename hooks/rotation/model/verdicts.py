@@ -61,7 +61,7 @@ class Verdict:
     deadline: datetime
     """From when the trouble is more than a slow or bumpy start. This is NEVER for a healthy Pod."""
     cause: Cause = Cause.UNKNOWN
-    """What this Pod alone points to. :mod:`hooks.rotation.health.blame` weighs several Pods."""
+    """What this Pod alone points to. :mod:`hooks.rotation.model.blame` weighs several Pods."""
 
     @property
     def is_healthy(self) -> bool:

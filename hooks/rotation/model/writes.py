@@ -202,6 +202,8 @@ class UndoRestarts:
 
     node: str
     now: datetime
+    to_evict: frozenset[str] = frozenset()
+    """The UIDs of Pods that stop first. If set, only their restarts are undone, and none is repeated."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,14 +14,24 @@ from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
+from hooks.rotation.move import overlap
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
 
 
 def with_outcome(
-    reader: Reader, workload: Progress, move: MoveState, safety: Safety, now: datetime
+    reader: Reader,
+    workload: Progress,
+    move: MoveState,
+    safety: Safety,
+    now: datetime,
+    *,
+    may_force: bool,
 ) -> Progress:
-    """Return the workload with its failure recorded, if it has failed in this sync or an earlier one."""
+    """Return the workload with its failure recorded, if it has failed in this sync or an earlier one.
+
+    With ``may_force``, an only Pod that may keep its replacement from becoming Ready is stopped instead.
+    """
     if workload.record.failed_at is not None:
         return replace(workload, record=_with_result_of_return(workload, safety, now))
     if workload.is_given_up:
@@ -30,8 +40,16 @@ def with_outcome(
     if _cannot_soak(workload, move, safety):
         cause = Cause.REVISION if move.changes_revision else Cause.UNKNOWN
         return _failed(workload, Sign.RELAPSED, cause, now)
-    if _is_late(workload, safety.recovery_timeout, now):
+    is_late = _is_late(workload, safety.recovery_timeout, now)
+    lacks_a_lock = is_late and may_force and overlap.may_lack_a_lock(workload)
+    if move.is_advancing and (lacks_a_lock or overlap.is_refused_by_quota(reader, workload)):
+        return overlap.stopping_first(workload, now)
+    if is_late:
         return _outcome_of_late(reader, workload, now)
+    return _outcome_of_abort(workload, move, now)
+
+
+def _outcome_of_abort(workload: Progress, move: MoveState, now: datetime) -> Progress:
     # An abort does not wait for a failing Pod to recover, so the failure is no evidence.
     failing = next((each for each in workload.returnable if each.is_failing), None)
     if failing is not None and workload.outstanding and move.stop_reason == Reason.ABORTED:

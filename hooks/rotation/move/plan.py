@@ -17,7 +17,7 @@ from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, bud
 from hooks.rotation.model.records import Workload
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import is_counted, read_members
-from hooks.rotation.move.retries import slow_anywhere
+from hooks.rotation.move.terms import slow_anywhere
 from hooks.rotation.state.workloads import workload_key
 
 
@@ -30,6 +30,7 @@ def plan_workloads(
     *,
     new_image: str | None = None,
     can_retry: bool = False,
+    is_last_chance: bool = False,
 ) -> tuple[MovingWorkload, ...]:
     """Return a record for each workload of ``pods``, which are the Pods to move.
 
@@ -66,7 +67,11 @@ def plan_workloads(
             limit = _limit(record, own, patience, failed)
             versions = _known_versions(reader, workload, members.pods)
             planned.append(replace(record, limit=limit, staying=tuple(staying), versions=versions))
-    return tuple(sorted(planned, key=_scout_order))
+    planned.sort(key=_scout_order)
+    # A Pod may be stopped first only where others work. Otherwise an early failure disturbs the fewest Pods.
+    if is_last_chance:
+        planned.sort(key=lambda each: (each.stake >= Stake.OUTAGE, each.key in failed))
+    return tuple(planned)
 
 
 def _known_versions(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> tuple[str, ...]:

@@ -88,7 +88,7 @@ class Progress:
         if self.is_given_up:
             return 0
         # During the rollout no Pod is missing, because the old Pod runs until the new one is available.
-        has_second_pod = self.is_restarted and bool(self.unhealthy)
+        has_second_pod = self.is_restarted and bool(self.unhealthy) and not self.record.stops_first
         return max(self.missing, int(has_second_pod))
 
     @property

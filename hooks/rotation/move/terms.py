@@ -12,6 +12,7 @@ from hooks.rotation.health.versions import is_restarted_since, version_hash
 from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.verdicts import Sign, Verdict
 
 _MAX_SECONDS: Final = 366 * 24 * 3600
@@ -58,6 +59,11 @@ def _flaps_since(pod: Pod, record: MovingWorkload) -> datetime:
     if record.sign is not Sign.RELAPSED or pod.is_newer(record.failed_at or ALWAYS):
         return NEVER
     return record.relapsed_at or NEVER
+
+
+def slow_anywhere(reader: Reader) -> dict[str, str]:
+    """Return the key of each workload that a return has not helped, with the image that it had tried."""
+    return dict(entry for pool in reader.pools() for entry in pool.slow_anywhere)
 
 
 def is_new_version(pod: Pod, record: MovingWorkload) -> bool:

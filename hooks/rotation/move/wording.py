@@ -12,6 +12,8 @@ from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
+from hooks.rotation.policy.waits import Scope, Wait
+from hooks.rotation.state.halt import name_image
 
 EVIDENCE_OF_RETURNS: Final = {
     Cause.REVISION: "moved Pods have failed only on the new nodes",
@@ -35,8 +37,11 @@ def describe_wait(workloads: Sequence[Progress]) -> str:
     return f"Pod {verdict.pod.key} of {title} to become Ready ({verdict.state}: {verdict.sign})"
 
 
-def describe_failure(reader: Reader, late: Sequence[Progress]) -> str:
-    """Return sentences that name the first of the late workloads, and that quote the cause."""
+def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -> str:
+    """Return sentences that name the first of the late workloads, and that quote the cause.
+
+    ``new_image`` is the successor's machine image, if that differs from the old node's.
+    """
     first = late[0]
     workload = first.record.workload
     waited = format_go_duration(seconds(first.record.failed_after))
@@ -46,6 +51,8 @@ def describe_failure(reader: Reader, late: Sequence[Progress]) -> str:
     sentences = [f"The new Pod of {workload.title} was not Ready{where} after {waited}."]
     if first.record.sign is Sign.RELAPSED:
         sentences = [f"The new Pod of {workload.title} did not stay Ready{where}."]
+    if new_image and first.record.points_to in {Cause.REVISION, Cause.UNKNOWN}:
+        sentences.append(f"The successor has the new image {new_image}.")
     # A command comes before the quote, because a long message is cut.
     if command := describe_stranded_pod(reader, late):
         sentences.append(command)
@@ -56,7 +63,9 @@ def describe_failure(reader: Reader, late: Sequence[Progress]) -> str:
         Sign.NOT_RUNNING,
         Sign.UNSCHEDULED,
     }:
-        sentences.append("If its Pods cannot overlap, give the Deployment the strategy Recreate.")
+        sentences.append(
+            "If its Pods cannot overlap, the strategy Recreate lets the old Pod stop first."
+        )
     if len(late) > 1:
         sentences.append(f"In all, {len(late)} workloads were late.")
     return " ".join(sentences)
@@ -105,6 +114,27 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
     return f"{refused}. Check whether an admission webhook denies the eviction"
 
 
+def describe_next_attempt(wait: Wait) -> str:
+    """Return sentences that say why a node waits for its next attempt."""
+    if wait.scope is Scope.ATTEMPT:
+        return "The node is in its back-off after a failed attempt."
+    latest = wait.returns[-1]
+    if wait.scope is Scope.NODE:
+        return f"The move of this node's Pods went back. {latest.cause}"
+    if wait.scope is Scope.WORKLOAD:
+        return f"A workload on this node failed when it was moved off another node. {latest.cause}"
+    evidence = EVIDENCE_OF_RETURNS[wait.points_to]
+    if wait.scope is Scope.NODEPOOL:
+        return f"The node waits for a later window, because {evidence}. {latest.cause}"
+    return (
+        f"The node waits for another image or template, because {evidence}."
+        f" The new image is {name_image(latest.revision)}. {latest.cause}"
+    )
+
+
 def return_advice(pool: str) -> str:
     """Return what the user can do after a move in the NodePool has gone back, without the final period."""
-    return f"Fix the cause. To allow an attempt in any window, run `noderotation resume {pool}`"
+    return (
+        "Fix the cause. The wait ends when the workload has started a Pod elsewhere, or when you run"
+        f" `noderotation resume {pool}`"
+    )

@@ -289,7 +289,9 @@ class DemandBuilder:
         timetable = self._timetable
         now = self._now
         expiry = deadline(claim) or NEVER
-        retry = max(now, timetable.retry_at(claim)) if claim.failed_at else now
+        retry = now
+        if claim.failed_at or timetable.pool.returns.moves:
+            retry = max(now, timetable.next_attempt(claim).until)
         due = now if is_requested(timetable.pool, claim) else timetable.due_at(claim, now)
         due = max(due, retry)
         earliest = retry

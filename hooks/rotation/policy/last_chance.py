@@ -1,7 +1,8 @@
 """Computes when a node that is waiting for its rotation reaches its last chance.
 
 A node is on its last chance when waiting longer would make it, or a node queued behind it, miss its
-deadline. A node without a deadline never has a last chance.
+deadline. After its drift deadline, a skipped node treats every window as its last one. A node with neither
+deadline never has a last chance.
 """
 
 from __future__ import annotations
@@ -16,10 +17,15 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import OnLastChance, Policy
 from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.capacity import Demand, latest_starts
-from hooks.rotation.policy.due import order_key
-from hooks.rotation.policy.schedule import deadline, expected_rotation_time, max_rotation_time
+from hooks.rotation.policy.due import OrderKey, order_key
+from hooks.rotation.policy.schedule import (
+    deadline,
+    drift_deadline,
+    expected_rotation_time,
+    max_rotation_time,
+)
 from hooks.rotation.policy.timetable import last_start
-from hooks.rotation.policy.windows import OpenTime
+from hooks.rotation.policy.windows import OpenTime, window_figures
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,8 +52,22 @@ def first_forced_start(policy: Policy, claim: Claim, allowed: datetime, now: dat
         return allowed
     calendar = calendar_of(policy, now)
     opens, _ = calendar.last_window(last_start(policy, claim))
-    first = max(allowed, opens)
-    return first if calendar.first_open(max(first, now)) < (deadline(claim) or ALWAYS) else NEVER
+    first = max(allowed, opens) if deadline(claim) is not None else NEVER
+    overdue = max(allowed, drift_deadline(policy, claim))
+    if overdue < min(first, calendar.end):
+        opens, _ = calendar.last_window(_end_after_drift_deadline(policy, claim, max(allowed, now)))
+        first = min(first, max(overdue, opens))
+    return first if calendar.first_open(max(first, now)) < (deadline(claim) or NEVER) else NEVER
+
+
+def _end_after_drift_deadline(policy: Policy, claim: Claim, at: datetime) -> datetime:
+    """Return the end of the next window from ``at`` on that follows the node's drift deadline, or NEVER."""
+    overdue = drift_deadline(policy, claim)
+    if overdue == NEVER or window_figures(policy.windows, at).continuous:
+        return overdue
+    calendar = calendar_of(policy, at)
+    opens = calendar.first_open(max(at, overdue))
+    return calendar.window_over(opens) if opens < calendar.end else NEVER
 
 
 def last_chances(
@@ -60,6 +80,21 @@ def last_chances(
     """
     calendar = calendar_of(policy, now)
     waiting = {each.claim.name: each for each in queue}
+    # Only a node that is skipped has to be forced for its drift.
+    drift_ends = {
+        name: _end_after_drift_deadline(policy, each.claim, max(now, each.not_before))
+        if each.blocked and each.not_before < calendar.end
+        else NEVER
+        for name, each in waiting.items()
+    }
+    lasts = {
+        name: min(last_start(policy, waiting[name].claim), drift_ends[name]) for name in waiting
+    }
+
+    def urgency(queued: Queued) -> tuple[datetime, OrderKey]:
+        claim = queued.claim
+        return min(deadline(claim) or NEVER, drift_ends[claim.name]), order_key(claim)
+
     demands = [
         Demand(
             each.claim.name,
@@ -67,10 +102,10 @@ def last_chances(
             time_in_lane(policy, each),
             workloads=each.workloads,
         )
-        for each in sorted(waiting.values(), key=lambda each: order_key(each.claim))
-        if (latest := last_start(policy, each.claim)) < calendar.end and each.not_before < NEVER
+        for each in sorted(waiting.values(), key=urgency)
+        if (latest := lasts[each.claim.name]) < calendar.end and each.not_before < NEVER
     ]
-    until = max((last_start(policy, waiting[each.name].claim) for each in demands), default=now)
+    until = max((lasts[each.name] for each in demands), default=now)
     time = OpenTime([p for p in calendar.between(now, until) if p.end - p.start >= MIN_OPEN_TIME])
     # A node that does not fit cannot be saved by waiting.
     begins = {demand.name: now for demand in demands}

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.model.durations import SECOND, ZERO, add_clamped
+from hooks.rotation.model.durations import NEVER, SECOND, ZERO, add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import Malformed, ParsedDuration
@@ -193,6 +193,13 @@ def deadline(claim: Claim) -> datetime | None:
     """
     lifetime = claim.expire_after
     return add_clamped(claim.created, lifetime) if isinstance(lifetime, timedelta) else None
+
+
+def drift_deadline(policy: Policy, claim: Claim) -> datetime:
+    """Return the time from which every window is the Drifted node's last chance, or NEVER."""
+    if claim.drifted_at is None or policy.drift_deadline is None or not policy.rotate_drifted:
+        return NEVER
+    return add_clamped(claim.drifted_at, policy.drift_deadline)
 
 
 def latest_optional_wait(policy: Policy, claim: Claim) -> datetime | None:

@@ -1,4 +1,4 @@
-"""Gives each node of a NodePool its last start, its usable windows and its planned window.
+"""Gives each node of a NodePool its last start, its usable windows, its planned window and its next attempt.
 
 Every rule about the time of a rotation reads this timetable. docs/sizing.md explains it.
 """
@@ -6,25 +6,32 @@ Every rule about the time of a rotation reads this timetable. docs/sizing.md exp
 from __future__ import annotations
 
 from bisect import bisect_left
-from datetime import datetime, timedelta
-from typing import Final
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from datetime import datetime
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.schedule import (
-    backoff,
     compute_schedule,
     deadline,
-    failure_pause,
+    drift_deadline,
     max_rotation_time,
 )
-
-_MIN_RETRY_PAUSE: Final = timedelta(seconds=10)
-"""The pause that keeps ``failurePause: 0s`` from repeating an attempt that fails at once in a loop."""
+from hooks.rotation.policy.waits import (
+    NO_WAIT,
+    Scope,
+    Wait,
+    wait_after_attempt,
+    wait_after_returns,
+    waits_of_the_nodepool,
+)
 
 
 def last_start(policy: Policy, claim: Claim) -> datetime:
@@ -32,13 +39,6 @@ def last_start(policy: Policy, claim: Claim) -> datetime:
     expiry = deadline(claim)
     grace = claim.termination_grace_period
     return NEVER if expiry is None else add_clamped(expiry, -max_rotation_time(policy, grace))
-
-
-def backoff_end(policy: Policy, claim: Claim) -> datetime:
-    """Return when the whole back-off after the node's last failed attempt ends, or ALWAYS if none failed."""
-    if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
-        return ALWAYS
-    return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
 
 
 class Timetable:
@@ -66,21 +66,59 @@ class Timetable:
         """Return the number of the node's usable windows that have not closed yet."""
         return self.calendar.count(now, last_start(self.policy, claim))
 
+    def is_in_last_window(self, claim: Claim, at: datetime) -> bool:
+        """Return whether the node has no usable window after the one that is open at the given time."""
+        return self.windows_left(claim, at) <= 1
+
     def planned_start(self, claim: Claim, now: datetime) -> datetime:
         """Return the first moment in the node's planned window at which its rotation may start."""
-        return self.calendar.first_open(max(now, self.due_at(claim, now), self.retry_at(claim)))
+        retry = self.next_attempt(claim).until
+        return self.calendar.first_open(max(now, self.due_at(claim, now), retry))
 
-    def retry_at(self, claim: Claim) -> datetime:
-        """Return when a failed node may be tried again. No back-off outlasts the node's last window."""
-        end = backoff_end(self.policy, claim)
-        if not isinstance(claim.failed_at, datetime):
-            return end
-        # Consolidation may have put the Pods back, so each retry would disrupt them twice more.
-        if claim.moved_in_vain:
-            end = max(end, self.calendar.window_over(claim.failed_at))
-        paused = add_clamped(claim.failed_at, max(failure_pause(self.policy), _MIN_RETRY_PAUSE))
-        opens, _ = self.calendar.last_window(last_start(self.policy, claim))
-        return min(end, max(paused, opens))
+    @lazy
+    def nodepool_waits(self) -> list[Wait]:
+        """The waits that concern all nodes, before :meth:`next_attempt` cuts them short for one node."""
+        if not self.policy.move_first or not self.pool.returns.moves:
+            return []
+        return list(waits_of_the_nodepool(self.policy, self.calendar, self.pool))
+
+    def next_attempt(self, claim: Claim, of_workloads: Iterable[Sequence[Return]] = ()) -> Wait:
+        """Return from when the node may be tried again after failures, and why not earlier.
+
+        ``of_workloads`` has the returns of each of the node's workloads, if the caller has read its Pods.
+        """
+        waits = [*self.nodepool_waits]
+        if claim.state is ClaimState.FAILED:
+            waits.append(wait_after_attempt(self.policy, self.calendar, claim))
+        if self.policy.move_first:
+            own = [each for each in self.pool.returns.of_claim(claim.name) if not each.superseded]
+            waits += self._waits_after(claim, Scope.NODE, (own,) if own else ())
+            waits += self._waits_after(claim, Scope.WORKLOAD, of_workloads)
+        shortened = (self._cut_short(claim, wait) for wait in waits)
+        return max(shortened, key=lambda wait: wait.until, default=NO_WAIT)
+
+    def _waits_after(
+        self, claim: Claim, scope: Scope, groups: Iterable[Sequence[Return]]
+    ) -> Iterator[Wait]:
+        for group in groups:
+            # The wait for the revision replaces these, because it also looks for a newer one.
+            blamed = [
+                e for w in self.nodepool_waits if w.scope is Scope.REVISION for e in w.returns
+            ]
+            if returns := [each for each in group if each not in blamed]:
+                overdue = drift_deadline(self.policy, claim)
+                yield wait_after_returns(self.policy, self.calendar, scope, returns, overdue)
+
+    def _cut_short(self, claim: Claim, wait: Wait) -> Wait:
+        """Return the wait so that it outlasts neither the node's last window nor its drift deadline."""
+        last = last_start(self.policy, claim)
+        limit = self.calendar.last_window(last)[0] if last < self.calendar.end else NEVER
+        overdue = drift_deadline(self.policy, claim)
+        # The deadline gives the node one more attempt. It is no reason to try a faulty revision.
+        is_owed = bool(wait.returns) and wait.returns[-1].at < overdue
+        if is_owed and wait.points_to is not Cause.REVISION:
+            limit = min(limit, overdue)
+        return replace(wait, until=min(wait.until, max(wait.earliest, limit)))
 
     def due_at(self, claim: Claim, now: datetime) -> datetime:
         """Return the time from which the node is due for its age, or NEVER."""

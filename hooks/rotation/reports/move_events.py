@@ -11,6 +11,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import MoveRefusals, MoveState
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent, Notice
+from hooks.rotation.move.progress import Progress
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.reports.events import (
     FAILURE,
@@ -34,6 +35,20 @@ def move_started_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     if move.scouts:
         note += " One Pod at a time is moved until one is Ready on the successor."
     return attempt_event(rotation.pool, rotation.claim, Reason.MOVE_STARTED, note, rotation.now)
+
+
+def stops_first_event(rotation: Rotation, workload: Progress) -> EmitEvent:
+    """Return the Warning that a Deployment's only Pod is evicted before its replacement is Ready."""
+    title = workload.record.workload.title
+    why = "a ResourceQuota forbids a second Pod"
+    if workload.replacements:
+        why = "its new Pod does not become Ready beside the old one, and the node is on its last chance"
+    note = (
+        f"{title} will be down until its Pod has restarted, because {why}. noderotation evicts Pod"
+        f" {workload.to_move[0].key} first, and goes back if the replacement fails."
+    )
+    event = attempt_event(rotation.pool, rotation.claim, Reason.POD_STOPS_FIRST, note, rotation.now)
+    return replace(event, name=event_name(event.name, title))
 
 
 def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:

@@ -11,9 +11,11 @@ from hooks.rotation.checks.hazards import Hazard
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations, VerificationRecord
 from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent, Notice
+from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
     MAX_MESSAGE,
@@ -25,18 +27,24 @@ from hooks.rotation.state.halt import describe_failure, describe_halt, name_work
 
 
 def forced_drain_events(
-    pool: Pool, claim: Claim, hazards: Sequence[Hazard], now: datetime, *, enforced: bool
+    policy: Policy,
+    pool: Pool,
+    claim: Claim,
+    hazards: Sequence[Hazard],
+    now: datetime,
+    *,
+    enforced: bool,
 ) -> Iterator[EmitEvent]:
     """Yield the Warnings that name every Pod that the drain of ``claim`` is expected to harm.
 
     With ``enforced``, the node is on its last chance. Otherwise the policy only warns, and each Event has
     the reason for which the node would have been skipped.
     """
-    cause = (
-        "waiting any longer could let a node expire"
-        if enforced
-        else "safety.workloadChecks is Warn"
-    )
+    cause = "waiting any longer could let a node expire"
+    if drift_deadline(policy, claim) <= now:
+        cause = "the node has been Drifted for longer than drift.deadline"
+    if not enforced:
+        cause = "safety.workloadChecks is Warn"
     by_reason: dict[str, list[str]] = {}
     for hazard in hazards:
         reason = names.LAST_CHANCE_TAKEN if enforced else hazard.reason

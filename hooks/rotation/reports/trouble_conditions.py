@@ -66,7 +66,7 @@ def compute_returned_condition(
     ``shown`` is the previous Returned condition, if any.
     """
     descriptions = {
-        pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.moves
+        pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.standing
     }
     return _condition(descriptions, "Moves went back in these NodePools too", shown, now)
 

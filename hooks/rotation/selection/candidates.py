@@ -16,7 +16,8 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import OrderKey, is_due, order_key
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
-from hooks.rotation.policy.timetable import backoff_end, last_start
+from hooks.rotation.policy.timetable import last_start
+from hooks.rotation.policy.waits import backoff_end
 from hooks.rotation.selection.ahead import priority_of
 
 QueueKey: TypeAlias = tuple[Priority, datetime, datetime, OrderKey]
@@ -82,13 +83,16 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     failed_at = claim.failed_at
     urgent_by = NEVER if order[0] else situation.ahead.urgency.get(claim.name, order[1])
     if not isinstance(failed_at, datetime) or backoff_end(policy, claim) <= max(
-        situation.now, situation.timetable.retry_at(claim)
+        situation.now, situation.timetable.next_attempt(claim).until
     ):
         return priority_of(situation, claim), urgent_by, ALWAYS, order
     # The last window has cut the back-off short. A node that fails again and again must not use up that
     # window, so it lets the nodes with the same last window go first.
     calendar = situation.timetable.calendar
-    tried = max(last_start(policy, claim), calendar.first_open(situation.timetable.retry_at(claim)))
+    tried = max(
+        last_start(policy, claim),
+        calendar.first_open(situation.timetable.next_attempt(claim).until),
+    )
     later = calendar.next_usable(calendar.window_over(tried))
     urgent_by = add_clamped(later, situation.schedule.max_rotation_time - SECOND)
     return priority_of(situation, claim), urgent_by, failed_at, order

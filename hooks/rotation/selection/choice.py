@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
 from hooks.rotation.checks.candidate import Candidate
-from hooks.rotation.checks.move_checks import has_failed_before
+from hooks.rotation.checks.retries import has_failed_before
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
@@ -92,7 +92,7 @@ def _safer_canary(
     first_is_retry = has_failed_before(first)
 
     def is_in_last_window(claim: Claim) -> bool:
-        return situation.timetable.windows_left(claim, situation.now) <= 1
+        return situation.timetable.is_in_last_window(claim, situation.now)
 
     def should_skip(claim: Claim) -> bool:
         # A node that can wait must not use up the last window of the first node.

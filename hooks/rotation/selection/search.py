@@ -13,7 +13,7 @@ from datetime import datetime
 from typing import TypeAlias
 
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.move_checks import has_failed_before
+from hooks.rotation.checks.retries import has_failed_before
 from hooks.rotation.checks.start import (
     HEALTH_CHECKS,
     NODE_CHECKS,
@@ -27,7 +27,6 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reason_traits import Harm
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.move.retries import is_in_last_window
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, Ahead
 from hooks.rotation.policy.last_chance import Queued, first_forced_start, on_last_chance
 from hooks.rotation.selection.ahead import waits_before_it_is_due, with_reserves
@@ -138,8 +137,8 @@ class Search(ABC):
             return first
         timetable = self._situation.timetable
         now = self._situation.now
-        is_pressed = is_in_last_window(timetable, first.claim, now)
-        return first if is_pressed and not is_in_last_window(timetable, other.claim, now) else other
+        is_pressed = timetable.is_in_last_window(first.claim, now)
+        return first if is_pressed and not timetable.is_in_last_window(other.claim, now) else other
 
     def _selection(self, claim: Claim, result: NodeCheckResult | None) -> Selection:
         """Return the selection of a NodeClaim, or the end of the search if no time was left to examine it."""

@@ -8,8 +8,9 @@ from datetime import datetime
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.node_checks import backoff_is_over, claim_is_idle, claim_is_ready
+from hooks.rotation.checks.node_checks import claim_is_idle, claim_is_ready
 from hooks.rotation.checks.pool_checks import cooldown_is_over, failure_pause_is_over
+from hooks.rotation.checks.retries import node_may_be_tried_again
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER, add_clamped
 from hooks.rotation.model.lane import Lane, working_lanes
@@ -70,7 +71,7 @@ class Turns:
             or claim_is_ready(situation, claim)
         ):
             return None
-        allowed = max(self._paused_until, self._end_of(backoff_is_over(situation, claim)))
+        allowed = max(self._paused_until, self._end_of(node_may_be_tried_again(situation, claim)))
         own = self._builder.build(claim)
         early = situation.ahead.times.get(claim.name, NEVER)
         due = max(allowed, min(own.due, early))

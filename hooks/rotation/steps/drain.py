@@ -181,8 +181,8 @@ def _hazard_warnings(rotation: GovernedRotation) -> tuple[Write, ...]:
         return ()
     forced, tolerated = (hazards + jobs, []) if safety.enforce else (jobs, hazards)
     return (
-        *forced_drain_events(pool, claim, forced, now, enforced=True),
-        *forced_drain_events(pool, claim, tolerated, now, enforced=False),
+        *forced_drain_events(policy, pool, claim, forced, now, enforced=True),
+        *forced_drain_events(policy, pool, claim, tolerated, now, enforced=False),
     )
 
 

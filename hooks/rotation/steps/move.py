@@ -24,15 +24,16 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import (
     EvictPods,
     PodToEvict,
+    UndoRestarts,
     Write,
 )
 from hooks.rotation.move import pace
 from hooks.rotation.move.plan import plan_workloads
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.wording import describe_wait
-from hooks.rotation.move_context import MovingRotation
+from hooks.rotation.move_context import MovingRotation, is_last_chance
 from hooks.rotation.reports.events import attempt_event, with_period
-from hooks.rotation.reports.move_events import move_started_event
+from hooks.rotation.reports.move_events import move_started_event, stops_first_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps.deregistration import (
     deregister_during_move,
@@ -66,7 +67,14 @@ def begin_move(rotation: GovernedRotation) -> Decision:
     if verification is not None and verification.changes_revision:
         new_image = verification.new_image
     workloads = plan_workloads(
-        reader, pods, patience, failed, now, new_image=new_image, can_retry=can_retry
+        reader,
+        pods,
+        patience,
+        failed,
+        now,
+        new_image=new_image,
+        can_retry=can_retry,
+        is_last_chance=is_last_chance(rotation, now),
     )
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)
@@ -111,6 +119,7 @@ def move_pods(rotation: MovingRotation) -> Decision:
         *protect(rotation, rotation.claim.node_name, cordon=True),
         *protect_successor(rotation),
         *return_needed_node(rotation),
+        *_let_pods_stop_first(rotation),
     )
     if _has_room(rotation):
         for turn in pace.most_urgent(turns):
@@ -119,6 +128,21 @@ def move_pods(rotation: MovingRotation) -> Decision:
             )
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
     return keep_moving(rotation, move, writes)
+
+
+def _let_pods_stop_first(rotation: MovingRotation) -> tuple[Write, ...]:
+    """Return the writes after which the graceful drain lets go of the Pods that have to stop first."""
+    waiting = [
+        e for e in rotation.workloads if e.record.stops_first and e.is_restarted and e.to_move
+    ]
+    if not waiting:
+        return ()
+    uids = frozenset(each.to_move[0].uid for each in waiting)
+    return (
+        rotation.claim_precondition(),
+        *(stops_first_event(rotation, each) for each in waiting),
+        UndoRestarts(rotation.claim.node_name, rotation.now, to_evict=uids),
+    )
 
 
 def record_after(

@@ -125,7 +125,7 @@ def _has_time_for_another_attempt(rotation: GovernedRotation, claim: Claim) -> b
     ends = add_clamped(rotation.started_at or rotation.now, rotation.time_limit)
     retry_count = claim.failed_attempts + 1
     failed = replace(claim, state=ClaimState.FAILED, failed_at=ends, retry_count=retry_count)
-    next_start = timetable.calendar.first_open(timetable.retry_at(failed))
+    next_start = timetable.calendar.first_open(timetable.next_attempt(failed).until)
     return add_clamped(next_start, rotation.time_limit) <= (deadline(claim) or NEVER)
 
 

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from hooks.rotation.checks.closing import can_spare_node
 from hooks.rotation.context import GovernedRotation
-from hooks.rotation.health.blame import Witness, blame
+from hooks.rotation.model.blame import Witness, blame
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState, MovingWorkload
@@ -73,7 +73,7 @@ def go_back(rotation: MovingRotation) -> Decision:
         move = replace(
             move,
             returned=now.replace(microsecond=0),
-            cause=describe_failure(rotation.reader, late),
+            cause=describe_failure(rotation.reader, late, _new_image(rotation)),
             has_faulty_successor=_should_close_successor(rotation, late),
             has_settled_pods=_has_settled_pods(rotation),
         )
@@ -112,6 +112,11 @@ def go_back(rotation: MovingRotation) -> Decision:
         reports=(LogLine("move returned", (("why", move.cause),), once=event.name, warning=True),),
         events=(event,),
     )
+
+
+def _new_image(rotation: MovingRotation) -> str:
+    record = rotation.lane.to_verify
+    return "" if record is None or record.new_image == record.old.image else record.new_image
 
 
 def _without_versions(record: MovingWorkload) -> MovingWorkload:

@@ -6,20 +6,23 @@ Nodes, because consolidation would otherwise move the Pods again.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import View
+from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.moves import MoveState, Return, Returns
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import ProtectNode, Write
+from hooks.rotation.move.repairs import is_repaired
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
@@ -27,6 +30,8 @@ from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
 _MAX_WORKLOADS: Final = 50
+_MAX_EXAMINED: Final = 10
+"""How many failed workloads one sync reads, beginning with the latest. The others wait for their retry."""
 
 
 def review_returns(view: View) -> Upkeep:
@@ -38,13 +43,19 @@ def review_returns(view: View) -> Upkeep:
     returns = {}
     slow: tuple[tuple[str, str], ...] = ()
     if is_faulty or (policy is not None and policy.move_first):
-        returns = {(each.claim, each.at): each for each in stored.moves if _is_current(view, each)}
+        kept = [each for each in stored.moves if _is_current(view, each)]
+        if policy is not None:
+            kept = _without_repairs(view, policy, kept)
+        returns = {(each.claim, each.at): each for each in kept}
         slow = _slow_anywhere(view)
     # A return finishes even without its policy.
     for each in _returns_in_progress(view):
         earlier = next((e for e in stored.of_claim(each.claim) if e.at == each.at), each)
         returns[each.claim, each.at] = replace(
-            each, revision=earlier.revision, revision_gone=earlier.revision_gone
+            each,
+            revision=earlier.revision,
+            revision_gone=earlier.revision_gone,
+            superseded=earlier.superseded,
         )
     in_order = sorted(returns.values(), key=lambda each: (each.at, each.claim))
     current = Returns(tuple(_updated(view, each) for each in in_order[-_MAX_RETURNS:]))
@@ -66,8 +77,44 @@ def _is_current(view: View, entry: Return) -> bool:
     if any(each.points_to is Cause.WORKLOAD for each in entry.failures):
         return True
     # The change that failed has been taken back, so the node may not need a rotation for a long time.
-    is_repaired = entry.drifted and not claim.drifted
-    return not is_repaired or claim.move is not None
+    is_taken_back = entry.drifted and not claim.drifted
+    return not is_taken_back or claim.move is not None
+
+
+def _without_repairs(view: View, policy: Policy, entries: Sequence[Return]) -> list[Return]:
+    """Return the entries that still have a failed workload, without the workloads that have been repaired."""
+    if not entries:
+        return []
+    rotating = {lane.anchor for lane in view.pool.active_lanes}
+    against = returns_against_the_revision(view.pool.returns)
+    reader = view.reader.briefly()
+    examined: set[str] = set()
+    kept = []
+    for entry in reversed(entries):
+        repaired = []
+        # The Pods of a new attempt show nothing before that attempt has ended.
+        for failure in () if entry.claim in rotating else entry.failures:
+            if len(examined) >= _MAX_EXAMINED and failure.key not in examined:
+                continue
+            examined.add(failure.key)
+            with suppress(ReadError):
+                if is_repaired(
+                    reader,
+                    entry,
+                    failure,
+                    view.obs.claims,
+                    policy.safety,
+                    view.now,
+                    blames_revision=entry in against,
+                ):
+                    repaired.append(failure)
+        if not repaired:
+            kept.append(entry)
+        elif failures := tuple(each for each in entry.failures if each not in repaired):
+            gone = {each.key for each in repaired} - {each.key for each in failures}
+            keys = tuple(key for key in entry.workloads if key not in gone)
+            kept.append(replace(entry, failures=failures, workloads=keys))
+    return kept
 
 
 def _moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
@@ -130,7 +177,9 @@ def _updated(view: View, entry: Return) -> Return:
     if any(claim.revision == entry.revision and not claim.drifted for claim in claims):
         return replace(entry, revision_gone=None)
     if _is_superseded(view, entry, entry.revision):
-        return replace(entry, revision=None, revision_gone=None)
+        # A new revision does not help a workload with a fault of its own.
+        superseded = all(each.points_to is not Cause.WORKLOAD for each in entry.failures)
+        return replace(entry, revision=None, revision_gone=None, superseded=superseded)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
 
 

@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from hooks.rotation.context import View
-from hooks.rotation.health.blame import blame
 from hooks.rotation.health.evidence import (
     got_no_node,
     recovered_only_elsewhere,
@@ -27,6 +26,7 @@ from hooks.rotation.health.recovery import (
     time_to_recover,
 )
 from hooks.rotation.health.verdict import judge
+from hooks.rotation.model.blame import blame
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Broken, FailedRotations, VerificationRecord, Workload
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict

@@ -5,15 +5,11 @@ Verifications, the watch and returns all supply their failures as witnesses to t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from datetime import datetime
-from typing import Final
 
-from hooks.rotation.health.controllers import version_of
-from hooks.rotation.model.verdicts import Cause, Verdict
-
-_MAX_NODES_TO_READ: Final = 3
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.verdicts import Cause
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,21 +59,25 @@ def _are_enough(witnesses: Sequence[Witness]) -> bool:
     return has_two_nodes and any(each.works_on_old_node for each in witnesses)
 
 
-def fails_on_old_node_too(
-    failed: Verdict, siblings: Sequence[Verdict], is_old: Callable[[str], bool], started: datetime
-) -> bool:
-    """Return whether a sibling fails in the same way on an old node. The rotation began at ``started``."""
-    working_versions = {version_of(each.pod) for each in siblings if each.is_healthy}
-    alike = []
-    for sibling in siblings:
-        # A Pod that had hung before the rotation, while others of its version worked, explains nothing.
-        is_telling = sibling.since >= started or version_of(sibling.pod) not in working_versions
-        # Nor does a Pod that hangs explain a crash.
-        hangs_too = sibling.is_failing and is_telling and not failed.sign.is_error
-        if sibling.sign.is_error or hangs_too:
-            alike.append(sibling)
-    # The oldest Pods are the most likely to be on old nodes.
-    pods = sorted((each.pod for each in alike), key=lambda pod: (str(pod.created), pod.key))
-    nodes = dict.fromkeys(pod.node_name for pod in pods)
-    others = [name for name in nodes if name not in {"", failed.pod.node_name}]
-    return any(map(is_old, others[:_MAX_NODES_TO_READ]))
+def witnesses_of(returns: Iterable[Return]) -> list[Witness]:
+    """Return the workloads that have failed in the returns."""
+    return [
+        Witness(
+            failure.key,
+            each.successor,
+            failure.points_to,
+            "" if each.revision is None else each.revision.image,
+            changes_revision=each.revision is not None,
+            works_on_old_node=failure.works_on_old_node,
+        )
+        for each in returns
+        # An older release has recorded no causes.
+        for failure in each.failures or (FailedWorkload(each.claim),)
+    ]
+
+
+def returns_against_the_revision(returns: Returns) -> list[Return]:
+    """Return the returns that together point to the NodePool's new revision, oldest first."""
+    changes = [each for each in returns.moves if each.revision is not None]
+    witnesses = set(against_the_revision(witnesses_of(changes)))
+    return [each for each in changes if witnesses.intersection(witnesses_of((each,)))]

@@ -1,0 +1,82 @@
+"""The start checks that make a node wait for its next attempt, after failed attempts and returns."""
+
+from __future__ import annotations
+
+from hooks import names
+from hooks.rotation.checks.candidate import Candidate, PoolSituation
+from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import NEVER, format_timestamp
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.reasons import Reason, SkipReason
+from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS, describe_next_attempt, return_advice
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.waits import Scope, Wait, returns_of_workloads
+
+
+def returns_allow_rotations(situation: PoolSituation) -> StartBlocker | None:
+    """Return a blocker while returns make every node wait, even one in its last window, else None."""
+    waits = situation.timetable.nodepool_waits
+    wait = max(waits, key=lambda each: each.earliest, default=None)
+    if wait is None or situation.now >= wait.earliest:
+        return None
+    detail = (
+        f"No further rotation starts before {format_timestamp(wait.earliest)}, because"
+        f" {EVIDENCE_OF_RETURNS[wait.points_to]}. {wait.returns[-1].cause}"
+        f" {return_advice(situation.pool.name)}"
+    )
+    return StartBlocker(Reason.REPEATED_RETURNS, wait.earliest, detail)
+
+
+def node_may_be_tried_again(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker until the node's next attempt, as far as that is known without its Pods, else None."""
+    # An invalid `failed-at` annotation blocks the NodeClaim until the user fixes the annotation.
+    if claim.state is ClaimState.FAILED and isinstance(claim.failed_at, Malformed):
+        detail = (
+            f"The annotation {names.FAILED_AT} has the invalid value {claim.failed_at.text[:64]!r}."
+            " Remove the annotation to allow the next attempt"
+        )
+        return StartBlocker(Reason.BACKING_OFF, detail=detail, skip=SkipReason.IN_BACKOFF)
+    if claim.state is not ClaimState.FAILED and not situation.pool.returns.moves:
+        return None
+    return _blocker(situation, claim, situation.timetable.next_attempt(claim))
+
+
+def workloads_may_be_tried_again(candidate: Candidate) -> StartBlocker | None:
+    """Return a blocker until the next attempt, if a workload on the node has failed in a move, else None."""
+    situation = candidate.situation
+    returns = _returns_of_workloads(candidate)
+    if not returns:
+        return None
+    wait = situation.timetable.next_attempt(candidate.claim, returns)
+    return _blocker(situation, candidate.claim, wait)
+
+
+def has_failed_before(candidate: Candidate) -> bool:
+    """Return whether a move of the node, or of one of its workloads, has gone back."""
+    own = candidate.situation.pool.returns.of_claim(candidate.claim.name)
+    return bool(own or _returns_of_workloads(candidate))
+
+
+def _returns_of_workloads(candidate: Candidate) -> list[list[Return]]:
+    if not candidate.situation.policy.move_first or not candidate.workloads:
+        return []
+    pools = (candidate.situation.pool, *candidate.reservations.other_pools)
+    return returns_of_workloads(pools, candidate.workloads)
+
+
+def _blocker(situation: PoolSituation, claim: Claim, wait: Wait) -> StartBlocker | None:
+    if situation.now >= wait.until:
+        return None
+    opens = situation.timetable.calendar.first_open(wait.until)
+    outlook = "No maintenance window is left for another attempt"
+    if opens < (deadline(claim) or NEVER):
+        outlook = f"The next attempt can start at {format_timestamp(opens)}"
+    detail = f"{describe_next_attempt(wait)} {outlook}"
+    if wait.scope is Scope.ATTEMPT:
+        return StartBlocker(Reason.BACKING_OFF, wait.until, detail, skip=SkipReason.IN_BACKOFF)
+    reason = (
+        Reason.REPEATED_RETURNS if wait.scope is Scope.NODEPOOL else Reason.WAITING_AFTER_RETURN
+    )
+    return StartBlocker(reason, wait.until, f"{detail}. {return_advice(situation.pool.name)}")

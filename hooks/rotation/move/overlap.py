@@ -1,0 +1,84 @@
+"""Decides when a Deployment's only Pod has to stop before its replacement can work.
+
+The graceful drain starts a second Pod first. If a lock or a quota keeps that Pod from becoming Ready, the
+node could never be rotated. The move then undoes the restart, and evicts the Pod as if it had no such help.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from hooks.rotation.model.moves import Stake
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.quantity import Resources, parse_quantity
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.verdicts import Sign
+from hooks.rotation.move.progress import Progress
+from hooks.rotation.successor.pod_requests import effective_requests
+
+_QUOTA_REFUSAL: Final = re.compile(
+    r"exceeded quota: [^,]+, requested: (?P<requested>\S+), used: (?P<used>\S+), limited: (?P<limit>\S+)"
+)
+_REQUESTS: Final = frozenset({"cpu", "memory", "ephemeral-storage"})
+"""The resources whose requests a quota can also name without the prefix ``requests.``."""
+
+
+def is_refused_by_quota(reader: Reader, workload: Progress) -> bool:
+    """Return whether a ResourceQuota refuses the second Pod, and would accept it without the first."""
+    if not _is_waiting_for_restart(workload) or workload.replacements:
+        return False
+    controller = reader.controller(*workload.record.workload.identity)
+    return controller is not None and has_room_without(workload.to_move[0], controller.problem)
+
+
+def has_room_without(pod: Pod, refusal: str) -> bool:
+    """Return whether ``refusal`` comes from a quota that would accept the new Pod in place of ``pod``."""
+    match = _QUOTA_REFUSAL.search(refusal)
+    if match is None:
+        return False
+    try:
+        requested, used, limit = map(_parse_amounts, match.group("requested", "used", "limit"))
+    except ValueError:
+        return False
+    if not requested.keys() == used.keys() == limit.keys():
+        return False
+    requests = effective_requests(pod)
+    for name, amount in requested.items():
+        # A LimitRange or an autoscaler can give the new Pod larger requests than the old one has.
+        is_request = name in _REQUESTS or name.startswith("requests.")
+        freed = requests.get(name.removeprefix("requests."), 0) if is_request else amount
+        if used[name] - freed + amount > limit[name]:
+            return False
+    return True
+
+
+def _parse_amounts(text: str) -> Resources:
+    pairs = (part.partition("=") for part in text.split(","))
+    return {name: parse_quantity(amount) for name, _, amount in pairs}
+
+
+def may_lack_a_lock(workload: Progress) -> bool:
+    """Return whether the second Pod runs without an error, but is not Ready beside the first."""
+    if not _is_waiting_for_restart(workload) or not workload.returnable:
+        return False
+    return all(each.sign is Sign.NOT_READY and not each.pod.restarts for each in workload.unhealthy)
+
+
+def _is_waiting_for_restart(workload: Progress) -> bool:
+    is_only_pod = workload.size == 1 and bool(workload.to_move) and not workload.missing
+    return is_only_pod and workload.is_restarted and not workload.record.stops_first
+
+
+def stopping_first(workload: Progress, now: datetime) -> Progress:
+    """Return the workload with the decision that its Pod stops first, which makes the eviction an outage."""
+    record = replace(
+        workload.record,
+        stops_first=True,
+        stake=max(workload.record.stake, Stake.OUTAGE),
+        since=now.replace(microsecond=0),
+        awaits_replacement=False,
+    )
+    return replace(workload, record=record)

@@ -1,0 +1,70 @@
+"""Decides whether the failure that has caused a return is over, so that nothing has to wait for it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.soak import soak_end
+from hooks.rotation.health.verdict import RECENT, judge
+from hooks.rotation.health.versions import version_hash
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.moves import FailedWorkload, Return
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.move.progress import read_members
+
+
+def is_repaired(
+    reader: Reader,
+    entry: Return,
+    failure: FailedWorkload,
+    claims: Sequence[Claim],
+    safety: Safety,
+    now: datetime,
+    *,
+    blames_revision: bool,
+) -> bool:
+    """Return whether the workload is gone, or has since started a Pod that shows a repair.
+
+    ``claims`` are the NodePool's NodeClaims. Raise ReadError if the workload cannot be read.
+    """
+    # An older release has recorded only the workload's key.
+    if failure.workload is None:
+        return False
+    if not read_health(reader, failure.workload).size:
+        return True
+    soak = max(safety.canary_soak, safety.recovery_timeout)
+    for pod in read_members(reader, failure.workload, (entry.node, entry.successor)).pods:
+        verdict = judge(pod, now)
+        # A Pod that worked before the return explains nothing, and neither does one between two relapses.
+        if verdict.since <= entry.at or now < soak_end((verdict,), soak):
+            continue
+        # A release on an old node says nothing about a revision on which other workloads have failed too.
+        if _is_release(pod, failure) and not blames_revision:
+            return True
+        if _has_started_elsewhere(pod, entry, failure, claims):
+            return True
+    return False
+
+
+def _is_release(pod: Pod, failure: FailedWorkload) -> bool:
+    return bool(failure.versions) and version_hash(pod) not in failure.versions
+
+
+def _has_started_elsewhere(
+    pod: Pod, entry: Return, failure: FailedWorkload, claims: Sequence[Claim]
+) -> bool:
+    if pod.node_name == entry.successor:
+        return True
+    if failure.points_to is Cause.REVISION and entry.revision is not None:
+        alike = (
+            claim for claim in claims if claim.revision == entry.revision and not claim.drifted
+        )
+        return any(claim.node_name == pod.node_name for claim in alike)
+    # The Pod that was sent back can land on any node that still has its image.
+    return pod.node_name != entry.node and pod.is_newer(add_clamped(entry.at, RECENT))

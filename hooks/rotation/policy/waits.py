@@ -1,0 +1,146 @@
+"""Lists the waits that failed attempts and returns ask for.
+
+:meth:`hooks.rotation.policy.timetable.Timetable.next_attempt` combines them, and cuts them short for a node
+that is running out of time. :mod:`hooks.rotation.upkeep.returns` ends a wait whose evidence is gone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import Enum, auto
+from typing import Final
+
+from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
+from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, ClaimState
+from hooks.rotation.model.policy import Policy, Safety
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.policy.calendar import Calendar
+from hooks.rotation.policy.schedule import backoff, failure_pause
+
+_MIN_RETRY_PAUSE: Final = timedelta(seconds=10)
+"""The pause that keeps ``failurePause: 0s`` from repeating an attempt that fails at once in a loop."""
+_REST_OF_THE_WEEK: Final = timedelta(days=6)
+
+
+class Scope(Enum):
+    """What a wait follows."""
+
+    ATTEMPT = auto()
+    """An attempt of the node has failed without a return."""
+    NODE = auto()
+    """A move of the node has gone back."""
+    WORKLOAD = auto()
+    """One of the node's workloads has failed in the move of any node."""
+    NODEPOOL = auto()
+    """The returns of one window have a cause that concerns all nodes."""
+    REVISION = auto()
+    """Returns leave no doubt that the NodePool's new revision is at fault."""
+
+
+@dataclass(frozen=True, slots=True)
+class Wait:
+    """The time before which a node is not tried again, and the reason for it."""
+
+    scope: Scope = Scope.ATTEMPT
+    until: datetime = ALWAYS
+    earliest: datetime = ALWAYS
+    """The end of the wait in a node's last window."""
+    returns: Sequence[Return] = ()
+    """The returns that the wait follows, oldest first."""
+    points_to: Cause = Cause.UNKNOWN
+
+
+NO_WAIT: Final = Wait()
+
+
+def backoff_end(policy: Policy, claim: Claim) -> datetime:
+    """Return when the whole back-off after the node's last failed attempt ends, or ALWAYS if none failed."""
+    if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
+        return ALWAYS
+    return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
+
+
+def wait_after_attempt(policy: Policy, calendar: Calendar, claim: Claim) -> Wait:
+    """Return the back-off after the node's last failed attempt."""
+    if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
+        return NO_WAIT
+    until = backoff_end(policy, claim)
+    # Consolidation may have put the Pods back, so each retry would disrupt them twice more.
+    if claim.moved_in_vain:
+        until = max(until, calendar.window_over(claim.failed_at))
+    pause = max(failure_pause(policy), _MIN_RETRY_PAUSE)
+    return Wait(Scope.ATTEMPT, until, add_clamped(claim.failed_at, pause))
+
+
+def wait_after_returns(
+    policy: Policy, calendar: Calendar, scope: Scope, returns: Sequence[Return], deadline: datetime
+) -> Wait:
+    """Return the wait of a node or a workload: until the next window, and after that for a week.
+
+    Each attempt can take a workload down, so more frequent ones would do more harm than good. The count
+    begins again at the node's drift ``deadline``.
+    """
+    latest = returns[-1].at
+    until = calendar.window_over(latest)
+    earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(calendar, returns))))
+    counted = [each for each in returns if latest < deadline or each.at >= deadline]
+    if len(counted) > 1:
+        until = _next_week(calendar, latest)
+    return Wait(scope, until, earliest, returns)
+
+
+def waits_of_the_nodepool(policy: Policy, calendar: Calendar, pool: Pool) -> Iterator[Wait]:
+    """Yield the waits of all nodes, if the NodePool's returns point to more than single workloads."""
+    if against := returns_against_the_revision(pool.returns):
+        # A second attempt in the same window would meet the same revision.
+        window_over = calendar.window_over(against[-1].at)
+        yield Wait(Scope.NODEPOOL, window_over, window_over, against, Cause.REVISION)
+        if leave_no_doubt(against, policy.safety):
+            until = _next_week(calendar, against[-1].at)
+            # Without a node of that revision, only a new successor in the next window can show a repair.
+            if against[-1].revision_gone is not None:
+                until = min(until, calendar.window_over(against[-1].revision_gone))
+            yield Wait(Scope.REVISION, until, window_over, against, Cause.REVISION)
+    # Without a changed revision, a success in between shows that the NodePool works.
+    returns = _of_latest_window(calendar, [e for e in pool.returns_in_a_row if not e.superseded])
+    cause = blame(witnesses_of(returns))
+    if cause is not Cause.WORKLOAD:
+        pause = backoff(policy, 1)
+        earliest = add_clamped(returns[-1].at, pause)
+        until = calendar.window_over(returns[0].at)
+        # Each attempt can take a workload down, so trouble that has outlasted a back-off ends the window.
+        earlier = (each for each in returns if returns[-1].at - each.at >= pause)
+        if cause is Cause.SURROUNDINGS and blame(witnesses_of(earlier)) is Cause.WORKLOAD:
+            until = earliest
+        yield Wait(Scope.NODEPOOL, until, min(earliest, until), returns, cause)
+
+
+def leave_no_doubt(against: Sequence[Return], safety: Safety) -> bool:
+    """Return whether the returns that point to a revision cannot have another explanation."""
+    # Pods that fail together, and recover as they go back, may just have lost their database for a while.
+    is_repeated = against[-1].at - against[0].at > safety.recovery_timeout
+    return is_repeated or any(failure.is_rejected for each in against for failure in each.failures)
+
+
+def returns_of_workloads(pools: Iterable[Pool], workloads: frozenset[str]) -> list[list[Return]]:
+    """Return, for each of ``workloads`` that has failed in a move, the returns that it has caused."""
+    found: dict[str, list[Return]] = {}
+    returns = (each for pool in pools for each in pool.returns.standing)
+    for each in sorted(returns, key=lambda each: each.at):
+        for key in workloads.intersection(each.workloads):
+            found.setdefault(key, []).append(each)
+    return [found[key] for key in sorted(found)]
+
+
+def _of_latest_window(calendar: Calendar, returns: Sequence[Return]) -> list[Return]:
+    return [each for each in returns if returns[-1].at <= calendar.window_over(each.at)]
+
+
+def _next_week(calendar: Calendar, at: datetime) -> datetime:
+    """Return a time shortly before the same window opens a week later."""
+    return add_clamped(calendar.window_over(at), _REST_OF_THE_WEEK)
