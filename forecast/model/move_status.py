@@ -39,7 +39,7 @@ class PoolWait:
         sentences = []
         if self.until is not None:
             sentences.append(
-                f"Nodes that have a later window wait until {local(self.until, UTC)}, because"
+                f"No node that can wait is rotated before {local(self.until, UTC)}, because"
                 f" {EVIDENCE_OF_RETURNS[self.points_to]}."
             )
         if self.blamed is not None:

@@ -30,6 +30,8 @@ GUARDED: Final[Mapping[str, Callable[[Any, Any], bool]]] = MappingProxyType(
 def broken(released: Any, today: Any, where: str) -> Iterator[str]:
     """A sentence for each thing that is gone or another one."""
     if isinstance(released, dict) and isinstance(today, dict):
+        rules = [rule for rule in today.get(RULES, ()) if not _needs_a_new_field(rule, released)]
+        today = today | {RULES: rules}
         for name, keeps in GUARDED.items():
             before, now = released.get(name), today.get(name)
             if not keeps(before, now):
@@ -67,6 +69,12 @@ def _follows(rule: str, released: Iterable[str]) -> bool:
         or (each, rule) == ("duration(self) >= duration('1us')", "duration(self) >= duration('0s')")
         for each in released
     )
+
+
+def _needs_a_new_field(rule: str, released: Mapping[str, Any]) -> bool:
+    """Whether a CEL rule refuses only objects with a field that the release did not have."""
+    match = re.fullmatch(r"!has\(self\.(\w+)\) \|\| [^?]*", rule)
+    return match is not None and match[1] not in released.get("fields", (match[1],))
 
 
 def _or(limit: float | None, none: float) -> float:

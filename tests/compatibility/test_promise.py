@@ -17,6 +17,10 @@ from tests.compatibility.promise import broken
         ({"at most": 3, "at least": 3}, {"at most": 4, "at least": 0}),
         ({"at most": 3, "pattern": "a"}, {}),
         ({"must be given": ["start", "end"]}, {"must be given": ["start"]}),
+        (
+            {"fields": {"a": 1}},
+            {"fields": {"a": 1, "b": 1}, "refused unless": ["!has(self.b) || x"]},
+        ),
         ([[0, 15], [45, 60]], [[0, 15], [45, 60]]),
     ],
 )
@@ -35,6 +39,11 @@ def test_there_may_be_more(released: Any, today: Any) -> None:
         ({"at least": 1}, {"at least": 2}, "it: 'at least' was 1 and is 2"),
         ({}, {"pattern": "a"}, "it: 'pattern' was None and is 'a'"),
         ({}, {"must be given": ["end"]}, "it: 'must be given' was None and is ['end']"),
+        (
+            {"fields": {"a": 1}},
+            {"fields": {"a": 1}, "refused unless": ["!has(self.a) || x"]},
+            "it: 'refused unless' was None and is ['!has(self.a) || x']",
+        ),
         ([[0, 15]], [[0, 20]], "it, 1., 2. was 15 and is 20"),
         ({"a": 1}, {"a": "1"}, "it / a was 1 and is '1'"),
     ],

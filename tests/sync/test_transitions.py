@@ -33,6 +33,7 @@ UNTROUBLED = [
 AMONG_WRITES = {
     "MoveStarted",
     "NodeReopened",
+    "PodStopsFirst",
     "RotationCompleted",
     "RotationExpired",
     "RotationFailed",

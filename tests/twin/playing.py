@@ -20,6 +20,7 @@ from hooks.names import STATE
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from simulator.cluster.controller import Pace
+from simulator.cluster.durations import timedelta_of
 from simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from simulator.cluster.objects import annotations_of
 from simulator.cluster.store.store import StoreEvent
@@ -83,6 +84,7 @@ class TwinStage(DirectStage):
         self._windows, self._lifetime = cluster.windows, cluster.lifetime
         self._lead = 3 * HOUR * ("jobs" in cluster.features)
         self._changed = MONDAY
+        self._drift_deadline = cluster.features.get("drift", {}).get("deadline")
         self._next_scrape = MONDAY
         self._delay, self._waits_end = cluster.deregistration, set[datetime]()
         self.cluster.store.listeners.append(self._note_change)
@@ -152,7 +154,11 @@ class TwinStage(DirectStage):
         ahead = [window for window in self._windows if window.end > now]
         opens = ahead[0].start
         latest = max(now + _LONGEST_POLL_DELAY, opens - self._lead)
-        if now - self._changed > HOUR and self._has_ample_time(ahead):
+        if (
+            now - self._changed > HOUR
+            and self._has_ample_time(ahead)
+            and not self._is_overdue(ahead[0])
+        ):
             latest = max(latest, now + 2 * HOUR)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
@@ -166,6 +172,17 @@ class TwinStage(DirectStage):
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:
         oldest = min(map(time_of, self.api.find("NodeClaim")), default=self.now())
         return sum(window.end < oldest + self._lifetime for window in windows) > _AMPLE_WINDOWS
+
+    def _is_overdue(self, window: Period) -> bool:
+        """Return whether the window follows the drift deadline of a node, and so is its last chance."""
+        if self._drift_deadline is None:
+            return False
+        drifted_by = window.end - timedelta_of(self._drift_deadline)
+        states = (claim.get("status", {}) for claim in self.api.find("NodeClaim"))
+        drifts = (
+            e for each in states for e in each.get("conditions", ()) if e["type"] == "Drifted"
+        )
+        return any(datetime.fromisoformat(e["lastTransitionTime"]) < drifted_by for e in drifts)
 
     def _note_change(self, event: StoreEvent) -> None:
         if event.resource.kind == "NodePool":

@@ -15,7 +15,7 @@ from math import isinf
 import pytest
 
 from simulator.cluster.controllers.kubelets import STOP_AFTER
-from simulator.cluster.objects import name_of, namespace_of
+from simulator.cluster.objects import name_of
 from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import SMALL, App
@@ -32,7 +32,7 @@ from tests.twin.clusters import (
 from tests.twin.measures import OUTAGE, measure
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, singles
-from tests.twin.standstill import ALERT_HOURS, hours_until_patched, measure_standstill
+from tests.twin.standstill import hours_until_patched
 from tests.twin.timeline import OWN_ALARM, Timeline, node_of
 from tests.twin.variants import Variant
 from tests.twin.verdict import breaches
@@ -136,26 +136,16 @@ def test_stock_karpenter_patches_the_messy_cluster_within_hours() -> None:
     assert max(hours) < 3
 
 
-@KnownFailure(
-    "After two returns, an untidy app's node waits for its last window, and a critical alert keeps firing.",
-    r"Unpatched: .*locking.*, after 2 returns\. Pages: NodeRotationMoveReturned, for 3\d\d hours",
-).xfail
-def test_the_messy_cluster_is_patched_in_two_weeks_without_a_page() -> None:
-    """Only the node of the app without an image may stay."""
+def test_the_messy_cluster_is_patched_by_its_drift_deadline_without_a_page() -> None:
+    """Only the node of the app without an image may stay. The image arrives on Thursday at midnight."""
     run = play(messy_cluster())
-    end = run.cluster.end
-    (stranded,) = run.before("Pod", end, "deleted-tag")
+    (stranded,) = run.before("Pod", run.cluster.end, "deleted-tag")
+    hours = hours_until_patched(run)
     # A Node's name contains the name of its NodeClaim.
-    left = [claim for claim in unpatched(run) if claim not in node_of(stranded)]
-    pods = (pod for pod in run.before("Pod", end) if any(claim in node_of(pod) for claim in left))
-    returns = sum(name_of(move.claim[0].obj) in left for move in run.moves if move.returned)
-    alerts = ", ".join(sorted({page.alert for page in run.pages}))
-    problem = (
-        f"Unpatched: the nodes of {', '.join(map(namespace_of, pods))}, after {returns} returns."
-        f" Pages: {alerts}, for {measure_standstill(run)[ALERT_HOURS]:.0f} hours"
-    )
-    assert run.commands == []
-    assert_no_problems([problem] if left or run.pages else [])
+    others = {claim: took for claim, took in hours.items() if claim not in node_of(stranded)}
+    assert len(others) == 16
+    assert {claim: took for claim, took in others.items() if took > 168 + 6} == {}
+    assert (run.commands, run.pages) == ([], [])
 
 
 TENANT = cluster_of(
@@ -168,17 +158,11 @@ TENANT = cluster_of(
 """The tenant's image is missing from Tuesday noon to Thursday noon. The run ends after Friday's window."""
 
 
-@KnownFailure(
-    "The waits after two returns outlast the repair, in every NodePool that runs the workload.",
-    r"4 nodes were not rotated \(WaitingAfterReturn\)",
-).xfail
 def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_its_fix() -> None:
     run = play(TENANT)
     assert run.moves[0].failed == {"broken-tenant"}
     assert run.commands == []
-    left = unpatched(run)
-    problem = f"{len(left)} nodes were not rotated ({why_not_rotated(run, left)})"
-    assert_no_problems([problem] if left else [])
+    assert unpatched(run) == []
 
 
 def test_an_app_that_loses_its_database_between_two_nights_halts_nothing() -> None:

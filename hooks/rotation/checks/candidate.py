@@ -12,6 +12,8 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Self
 
+from typing_extensions import override
+
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
@@ -37,6 +39,7 @@ from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.waits import Wait
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import (
@@ -103,6 +106,10 @@ class PoolSituation:
         """The timing values computed from the policy and the NodePool, such as the node age for rotation."""
         return self.timetable.schedule
 
+    def first_end_of(self, wait: Wait) -> datetime:
+        """Return when a wait of all nodes ends for the first of them, as far as that is known."""
+        return wait.until
+
     @lazy
     def other_lanes(self) -> list[Lane]:
         """The NodePool's other lanes, including free lanes that still have annotations."""
@@ -140,6 +147,11 @@ class Situation(PoolSituation):
         self.obs = obs
         self.loads = loads
         self._opted_out = opted_out
+
+    @override
+    def first_end_of(self, wait: Wait) -> datetime:
+        claims = (claim for claim in self.obs.claims if not claim.deleting)
+        return min((self.timetable.cut_short(c, wait).until for c in claims), default=wait.until)
 
     def knowing(self, loads: Mapping[str, Queued]) -> Situation:
         """Return the situation with the given loads, which change the plan but not the backlog."""

@@ -22,7 +22,7 @@ from hooks.rotation.checks.pool_checks import (
     records_are_valid,
 )
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
-from hooks.rotation.checks.retries import node_may_be_tried_again, returns_allow_rotations
+from hooks.rotation.checks.retries import node_may_be_tried_again
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.moves import MoveState
@@ -102,8 +102,6 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     if blocker is None and claim.state is None and _verifies_own_attempt(situation.lane):
         blocker = last_rotation_is_verified(situation)
     # That return, another lane's return, or this attempt's own successor can show that a move would fail.
-    if blocker is None and claim.move is None:
-        blocker = returns_allow_rotations(situation)
     if blocker is None and claim.move is None and claim.state is not ClaimState.FAILED:
         blocker = node_may_be_tried_again(situation, claim)
     if blocker is not None:

@@ -16,17 +16,19 @@ from hooks.rotation.policy.waits import Scope, Wait, returns_of_workloads
 
 
 def returns_allow_rotations(situation: PoolSituation) -> StartBlocker | None:
-    """Return a blocker while returns make every node wait, even one in its last window, else None."""
-    waits = situation.timetable.nodepool_waits
-    wait = max(waits, key=lambda each: each.earliest, default=None)
-    if wait is None or situation.now >= wait.earliest:
-        return None
-    detail = (
-        f"No further rotation starts before {format_timestamp(wait.earliest)}, because"
-        f" {EVIDENCE_OF_RETURNS[wait.points_to]}. {wait.returns[-1].cause}"
-        f" {return_advice(situation.pool.name)}"
-    )
-    return StartBlocker(Reason.REPEATED_RETURNS, wait.earliest, detail)
+    """Return a blocker while the returns of this window make every node wait, else None."""
+    for wait in situation.timetable.nodepool_waits:
+        if wait.scope is not Scope.NODEPOOL or situation.now >= wait.until:
+            continue
+        until = situation.first_end_of(wait)
+        if situation.now < until:
+            detail = (
+                f"No further rotation starts before {format_timestamp(until)}, because"
+                f" {EVIDENCE_OF_RETURNS[wait.points_to]}. {wait.returns[-1].cause}"
+                f" {return_advice(situation.pool.name)}"
+            )
+            return StartBlocker(Reason.REPEATED_RETURNS, until, detail)
+    return None
 
 
 def node_may_be_tried_again(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
@@ -76,7 +78,7 @@ def _blocker(situation: PoolSituation, claim: Claim, wait: Wait) -> StartBlocker
     detail = f"{describe_next_attempt(wait)} {outlook}"
     if wait.scope is Scope.ATTEMPT:
         return StartBlocker(Reason.BACKING_OFF, wait.until, detail, skip=SkipReason.IN_BACKOFF)
-    reason = (
-        Reason.REPEATED_RETURNS if wait.scope is Scope.NODEPOOL else Reason.WAITING_AFTER_RETURN
-    )
-    return StartBlocker(reason, wait.until, f"{detail}. {return_advice(situation.pool.name)}")
+    if wait.scope is Scope.NODEPOOL:
+        return StartBlocker(Reason.REPEATED_RETURNS, wait.until, detail)
+    advice = return_advice(situation.pool.name)
+    return StartBlocker(Reason.WAITING_AFTER_RETURN, wait.until, f"{detail}. {advice}")

@@ -195,6 +195,11 @@ class Return:
     """Whether a newer revision has ended the wait. The entry then only keeps its Nodes as they are."""
 
     @property
+    def is_own_fault(self) -> bool:
+        """Whether a workload has failed for a cause that no other revision would remove."""
+        return any(each.points_to is Cause.WORKLOAD for each in self.failures)
+
+    @property
     def kept_nodes(self) -> tuple[str, ...]:
         """The names of the Nodes that keep ``do-not-disrupt``, so that consolidation moves no Pod again."""
         return (self.node, self.settled_on) if self.settled_on else (self.node,)

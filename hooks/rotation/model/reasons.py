@@ -338,10 +338,6 @@ class Reason(StrEnum):
         "MoveStarted", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Normal"),
         meaning="noderotation is about to evict the first Pods",
     )
-    POD_STOPS_FIRST = stage(
-        "PodStopsFirst", Topic.PROGRESS, OnDelete.STOP, event=Event(On.CLAIM, "Warning"),
-        meaning="a Deployment's only Pod is evicted first, because a second Pod cannot work beside it",
-    )
     MOVING_PODS = stage(
         "MovingPods", Topic.PROGRESS, OnDelete.STEP_BACK, event=None,
         meaning="noderotation is evicting Pods and waiting for their replacements",

@@ -11,10 +11,11 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.quantity import Resources, parse_quantity
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, budgets_of
 from hooks.rotation.model.verdicts import Sign
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.successor.pod_requests import effective_requests
@@ -30,8 +31,12 @@ def is_refused_by_quota(reader: Reader, workload: Progress) -> bool:
     """Return whether a ResourceQuota refuses the second Pod, and would accept it without the first."""
     if not _is_waiting_for_restart(workload) or workload.replacements:
         return False
+    pod = workload.to_move[0]
     controller = reader.controller(*workload.record.workload.identity)
-    return controller is not None and has_room_without(workload.to_move[0], controller.problem)
+    if controller is None or not has_room_without(pod, controller.problem):
+        return False
+    # Only a second Pod could open such a PDB, so its restart must stay.
+    return not refusing_budgets(pod, budgets_of(reader, (pod,)))
 
 
 def has_room_without(pod: Pod, refusal: str) -> bool:

@@ -125,7 +125,7 @@ def describe_next_attempt(wait: Wait) -> str:
         return f"A workload on this node failed when it was moved off another node. {latest.cause}"
     evidence = EVIDENCE_OF_RETURNS[wait.points_to]
     if wait.scope is Scope.NODEPOOL:
-        return f"The node waits for a later window, because {evidence}. {latest.cause}"
+        return f"The node waits for a later window, because {evidence}."
     return (
         f"The node waits for another image or template, because {evidence}."
         f" The new image is {name_image(latest.revision)}. {latest.cause}"

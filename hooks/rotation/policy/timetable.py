@@ -6,7 +6,7 @@ Every rule about the time of a rotation reads this timetable. docs/sizing.md exp
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -91,25 +91,18 @@ class Timetable:
         if claim.state is ClaimState.FAILED:
             waits.append(wait_after_attempt(self.policy, self.calendar, claim))
         if self.policy.move_first:
-            own = [each for each in self.pool.returns.of_claim(claim.name) if not each.superseded]
-            waits += self._waits_after(claim, Scope.NODE, (own,) if own else ())
-            waits += self._waits_after(claim, Scope.WORKLOAD, of_workloads)
-        shortened = (self._cut_short(claim, wait) for wait in waits)
+            own = [each for each in self.pool.returns.standing if each.claim == claim.name]
+            groups = [(Scope.NODE, own), *((Scope.WORKLOAD, each) for each in of_workloads)]
+            overdue = drift_deadline(self.policy, claim)
+            for scope, returns in groups:
+                if returns:
+                    waits.append(
+                        wait_after_returns(self.policy, self.calendar, scope, returns, overdue)
+                    )
+        shortened = (self.cut_short(claim, wait) for wait in waits)
         return max(shortened, key=lambda wait: wait.until, default=NO_WAIT)
 
-    def _waits_after(
-        self, claim: Claim, scope: Scope, groups: Iterable[Sequence[Return]]
-    ) -> Iterator[Wait]:
-        for group in groups:
-            # The wait for the revision replaces these, because it also looks for a newer one.
-            blamed = [
-                e for w in self.nodepool_waits if w.scope is Scope.REVISION for e in w.returns
-            ]
-            if returns := [each for each in group if each not in blamed]:
-                overdue = drift_deadline(self.policy, claim)
-                yield wait_after_returns(self.policy, self.calendar, scope, returns, overdue)
-
-    def _cut_short(self, claim: Claim, wait: Wait) -> Wait:
+    def cut_short(self, claim: Claim, wait: Wait) -> Wait:
         """Return the wait so that it outlasts neither the node's last window nor its drift deadline."""
         last = last_start(self.policy, claim)
         limit = self.calendar.last_window(last)[0] if last < self.calendar.end else NEVER
@@ -118,7 +111,23 @@ class Timetable:
         is_owed = bool(wait.returns) and wait.returns[-1].at < overdue
         if is_owed and wait.points_to is not Cause.REVISION:
             limit = min(limit, overdue)
+        limit = min(limit, self._looks_for_newer_revision(claim, wait))
         return replace(wait, until=min(wait.until, max(wait.earliest, limit)))
+
+    def _looks_for_newer_revision(self, claim: Claim, wait: Wait) -> datetime:
+        """Return when the node launches a successor to see whether a failed revision is still current.
+
+        Without a node of that revision, nothing else shows a new image. If the successor has the same
+        revision, the wait is back, and cancels the attempt before any Pod is moved.
+        """
+        latest = wait.returns[-1] if wait.returns else None
+        if latest is None or latest.revision_gone is None or latest.is_own_fault:
+            return NEVER
+        # Only the waits that are known without the node's Pods can cancel its attempt.
+        is_cancelled = wait.scope is Scope.REVISION or self.pool.returns.of_claim(claim.name)
+        if not is_cancelled or latest not in self.pool.returns.moves:
+            return NEVER
+        return self.calendar.window_over(latest.revision_gone)
 
     def due_at(self, claim: Claim, now: datetime) -> datetime:
         """Return the time from which the node is due for its age, or NEVER."""

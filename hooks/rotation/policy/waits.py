@@ -102,9 +102,6 @@ def waits_of_the_nodepool(policy: Policy, calendar: Calendar, pool: Pool) -> Ite
         yield Wait(Scope.NODEPOOL, window_over, window_over, against, Cause.REVISION)
         if leave_no_doubt(against, policy.safety):
             until = _next_week(calendar, against[-1].at)
-            # Without a node of that revision, only a new successor in the next window can show a repair.
-            if against[-1].revision_gone is not None:
-                until = min(until, calendar.window_over(against[-1].revision_gone))
             yield Wait(Scope.REVISION, until, window_over, against, Cause.REVISION)
     # Without a changed revision, a success in between shows that the NodePool works.
     returns = _of_latest_window(calendar, [e for e in pool.returns_in_a_row if not e.superseded])
@@ -117,7 +114,9 @@ def waits_of_the_nodepool(policy: Policy, calendar: Calendar, pool: Pool) -> Ite
         earlier = (each for each in returns if returns[-1].at - each.at >= pause)
         if cause is Cause.SURROUNDINGS and blame(witnesses_of(earlier)) is Cause.WORKLOAD:
             until = earliest
-        yield Wait(Scope.NODEPOOL, until, min(earliest, until), returns, cause)
+        # The forceful fallback would meet the same trouble without a way back.
+        earliest = until if policy.fallback else min(earliest, until)
+        yield Wait(Scope.NODEPOOL, until, earliest, returns, cause)
 
 
 def leave_no_doubt(against: Sequence[Return], safety: Safety) -> bool:

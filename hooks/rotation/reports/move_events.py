@@ -47,7 +47,7 @@ def stops_first_event(rotation: Rotation, workload: Progress) -> EmitEvent:
         f"{title} will be down until its Pod has restarted, because {why}. noderotation evicts Pod"
         f" {workload.to_move[0].key} first, and goes back if the replacement fails."
     )
-    event = attempt_event(rotation.pool, rotation.claim, Reason.POD_STOPS_FIRST, note, rotation.now)
+    event = attempt_event(rotation.pool, rotation.claim, names.POD_STOPS_FIRST, note, rotation.now)
     return replace(event, name=event_name(event.name, title))
 
 

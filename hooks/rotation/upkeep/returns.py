@@ -74,7 +74,7 @@ def _is_current(view: View, entry: Return) -> bool:
     if claim is None or claim.deleting:
         return False
     # Such a workload still runs only on its old node, whatever becomes of the revision.
-    if any(each.points_to is Cause.WORKLOAD for each in entry.failures):
+    if entry.is_own_fault:
         return True
     # The change that failed has been taken back, so the node may not need a rotation for a long time.
     is_taken_back = entry.drifted and not claim.drifted
@@ -177,9 +177,7 @@ def _updated(view: View, entry: Return) -> Return:
     if any(claim.revision == entry.revision and not claim.drifted for claim in claims):
         return replace(entry, revision_gone=None)
     if _is_superseded(view, entry, entry.revision):
-        # A new revision does not help a workload with a fault of its own.
-        superseded = all(each.points_to is not Cause.WORKLOAD for each in entry.failures)
-        return replace(entry, revision=None, revision_gone=None, superseded=superseded)
+        return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
 
 

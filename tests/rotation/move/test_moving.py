@@ -273,8 +273,11 @@ def test_a_pod_that_the_last_chance_forces_does_not_hold_up_the_move() -> None:
 
 
 def _no_second_pod(name: str) -> Arrival:
+    """Return a quota that forbids the second Pod, and a PDB that keeps the first from stopping before."""
+
     def quota(it: App) -> None:
         it.create("v1", "ResourceQuota", {"hard": {"pods": "1"}}, name="one-pod")
+        it.budget(minAvailable=1)
 
     return Arrival(name, quota, 20 * MINUTE)
 

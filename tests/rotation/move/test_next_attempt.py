@@ -1,0 +1,182 @@
+"""Every wait after a return ends: when its cause is gone, after a week, or when the node runs out of time."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+from hooks import names
+from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from simulator.cluster.objects import annotations_of
+from tests.rotation.move.nights import (
+    LAST_NIGHT,
+    MOVE_FIRST,
+    NEW_IMAGE,
+    OPENS,
+    at,
+    at_the_end,
+    events,
+    leftovers,
+    night,
+    on_own_nodes,
+    remaining_old_nodes,
+    seconds_down,
+    service,
+    with_features,
+)
+from tests.twin import catalogue
+from tests.twin import passing_faults as faults
+from tests.twin.apps import REGISTRY, App
+from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
+from tests.twin.measures import FORCED, measure
+from tests.twin.timeline import DO_NOT_DISRUPT, Timeline
+
+LONG_LIVED = replace(MOVE_FIRST, lifetime=90 * DAY)
+FOR_DRIFT = with_features(LONG_LIVED, rotateDrifted=True)
+WITH_DEADLINE = with_features(FOR_DRIFT, drift={"deadline": "36h"})
+"""The image of Monday 00:20 reaches its deadline on Tuesday noon, so Wednesday's window is the next."""
+
+
+def days_of(run: Timeline, reason: str) -> list[int]:
+    return [(time - OPENS).days for time in events(run, reason)]
+
+
+def traces(run: Timeline) -> list[str]:
+    """Return what remains of returns at the end of the run."""
+    marked = [e for e in at_the_end(run, "Node") if DO_NOT_DISRUPT in annotations_of(e)]
+    marked += [e for e in at_the_end(run, "NodePool") if names.RETURNS in annotations_of(e)]
+    return [*leftovers(run), *(each["kind"] for each in marked)]
+
+
+def without_image(name: str, repair: timedelta = 1000 * DAY) -> Arrival:
+    """Delete the workload's image from the registry at 00:20, until the repair."""
+
+    def delete(it: App) -> None:
+        fault = catalogue.delete_tag(it, name, 1000 * DAY)
+        it.after(repair, partial(it.administrator.end, fault))
+
+    return Arrival(name, delete, 20 * MINUTE)
+
+
+@pytest.mark.slow
+def test_a_node_is_tried_in_the_next_window_and_then_weekly() -> None:
+    run = night(service("app"), without_image("app"), like=LONG_LIVED, until=16 * DAY)
+    assert days_of(run, "MoveStarted") == [0, 1, 8, 15]
+    assert seconds_down(run) == 0
+
+
+@pytest.mark.slow
+def test_a_weekly_window_is_never_skipped() -> None:
+    like = replace(LONG_LIVED, days=("Mon",))
+    run = night(service("app"), without_image("app"), like=like, until=15 * DAY)
+    assert days_of(run, "MoveStarted") == [0, 7, 14]
+
+
+def test_a_release_ends_the_wait_by_day_and_the_next_window_rotates_the_node() -> None:
+    def release(it: App) -> None:
+        it.change("Deployment", template=it.new_version())
+
+    arrivals = (service("app"), without_image("app", 2 * DAY), Arrival("app", release, 60 * HOUR))
+    by_day = night(*arrivals, like=LONG_LIVED, until=62 * HOUR)
+    assert (days_of(by_day, "MoveReturned"), traces(by_day)) == ([0, 1], [])
+    assert remaining_old_nodes(night(*arrivals, like=LONG_LIVED, until=3 * DAY + 2 * HOUR)) == []
+
+
+def test_deleting_the_workload_ends_the_wait() -> None:
+    def delete(it: App) -> None:
+        it.api.delete("Deployment", it.name, it.name)
+
+    arrivals = (service("app"), service("web", 2), without_image("app"))
+    run = night(*arrivals, Arrival("app", delete, 36 * HOUR), like=LONG_LIVED, until=51 * HOUR)
+    assert (remaining_old_nodes(run), traces(run)) == ([], [])
+
+
+def test_one_repair_does_not_end_the_wait_for_another_workload() -> None:
+    def delete(it: App) -> None:
+        it.api.delete("Deployment", it.name, it.name)
+
+    broken = (service("a"), without_image("a"), service("b"), without_image("b"))
+    run = night(service("web", 2), *broken, Arrival("a", delete, 12 * HOUR), until=13 * HOUR)
+    assert run.moves[0].failed == {"a", "b"}
+    returns = annotations_of(at_the_end(run, "NodePool")[0])[names.RETURNS]
+    assert '["b","Deployment","b"]' in returns
+    assert '["a","Deployment","a"]' not in returns
+
+
+def test_a_pod_that_has_started_on_another_node_ends_the_wait() -> None:
+    def scale(it: App) -> None:
+        it.change("Deployment", replicas=2)
+
+    app = service("app", cpu="2500m")
+    arrivals = (app, without_image("app", 30 * HOUR), Arrival("app", scale, 36 * HOUR))
+    run = night(*arrivals, like=LONG_LIVED, until=51 * HOUR)
+    assert (remaining_old_nodes(run), traces(run)) == ([], [])
+
+
+def test_all_nodes_are_rotated_if_the_registry_is_down_as_their_last_window_begins() -> None:
+    def fail(it: App) -> None:
+        it.after(50 * MINUTE, it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+
+    run = night(*on_own_nodes(4), at(50 * MINUTE, fail), like=LAST_NIGHT, until=5 * HOUR)
+    assert events(run, "MoveReturned")
+    assert (remaining_old_nodes(run), traces(run), seconds_down(run)) == ([], [], 0)
+
+
+def test_the_back_off_in_the_last_window_doubles() -> None:
+    run = night(service("app"), without_image("app"), like=LAST_NIGHT, until=5 * HOUR)
+    returns = events(run, "MoveReturned")
+    waits = [
+        start - end for end, start in zip(returns, events(run, "MoveStarted")[1:], strict=False)
+    ]
+    assert [wait // (10 * MINUTE) for wait in waits] == [3, 6]
+
+
+def test_a_newer_image_ends_the_return_of_a_bad_one_without_a_command() -> None:
+    arrivals = (*on_own_nodes(2), at(20 * MINUTE, faults.bad_image, lasts=36 * HOUR))
+    run = night(*arrivals, like=FOR_DRIFT, until=2 * DAY + 3 * HOUR)
+    assert "The successor has the new image bad." in run.messages("MoveReturned")[0]
+    assert (run.commands, len(remaining_old_nodes(run)), traces(run)) == ([], 0, [])
+
+
+@pytest.mark.slow
+def test_a_revision_at_fault_is_tried_weekly_whatever_the_drift_deadline() -> None:
+    bad = at(20 * MINUTE, faults.bad_image, lasts=99 * DAY)
+    run = night(*on_own_nodes(3, "StatefulSet"), bad, like=WITH_DEADLINE, until=8 * DAY)
+    assert sorted(set(days_of(run, "MoveReturned"))) == [0, 7]
+    assert len(remaining_old_nodes(run)) == 3
+
+
+@pytest.mark.slow
+def test_the_drift_deadline_begins_the_count_of_attempts_again() -> None:
+    arrivals = (service("app"), without_image("app"), NEW_IMAGE)
+    run = night(*arrivals, like=WITH_DEADLINE, until=11 * DAY)
+    assert days_of(run, "MoveStarted") == [0, 1, 2, 3, 10]
+    assert seconds_down(run) == 0
+
+
+ALWAYS_OPEN = replace(WITH_DEADLINE, hours=(0, 24))
+HELD = service("held", kind="StatefulSet", pdb={"maxUnavailable": 0})
+
+
+@pytest.mark.parametrize(
+    ("like", "first", "last"),
+    [(WITH_DEADLINE, 49 * HOUR, 52 * HOUR), (ALWAYS_OPEN, 36 * HOUR, 37 * HOUR)],
+    ids=["nightly", "always open"],
+)
+def test_a_lasting_blocker_is_forced_in_the_first_window_after_the_drift_deadline(
+    like: Cluster, first: timedelta, last: timedelta
+) -> None:
+    run = night(HELD, NEW_IMAGE, like=like, until=55 * HOUR)
+    (drain,) = run.drains
+    assert first < drain.at - (OPENS - HOUR) < last
+    assert "drift.deadline" in run.messages("DisruptionNotAllowed")[0]
+    assert "Drifted for longer than drift.deadline" in run.messages("LastChance")[0]
+
+
+def test_without_a_drift_deadline_or_with_expire_that_blocker_stays() -> None:
+    for like in (FOR_DRIFT, with_features(WITH_DEADLINE, safety={"onLastChance": "Expire"})):
+        run = night(HELD, NEW_IMAGE, like=like, until=55 * HOUR)
+        assert (run.drains, measure(run)[FORCED]) == ([], 0)
