@@ -78,14 +78,28 @@ class BadNight:
         self._original_pods = self._ready_pods()
         return name_of(self.world.node_of(claim))
 
-    def move_until_a_pod_fails(self) -> None:
-        """Request the first node's rotation, and wait until a moved Pod reports an error."""
+    def request_rotation(self, recovery_timeout: str = "15m", **spec: object) -> None:
+        """Make the first node due, under the recommended policy with these further fields."""
         due = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
         self.stage.api.patch("NodeClaim", self._claims[0], due)
         policy = recommended_policy(self.stage.name, self.stage.now())
         # The nodes are seconds old. With a soak, even their own template would count as untested.
-        policy["spec"]["safety"] = {"canarySoak": "0s"}
+        policy["spec"]["safety"] = {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
+        policy["spec"] |= spec
         self.stage.api.apply_objects(policy)
+
+    def await_rotation(self) -> None:
+        """Wait until the original nodes are gone, and no rotation is in progress."""
+        self.stage.wait_until(
+            f"{self.stage.name}: the original nodes are rotated",
+            lambda: (
+                not set(self._claims) & set(self.world.claims()) and not anchors(self.world.pool())
+            ),
+        )
+
+    def move_until_a_pod_fails(self, recovery_timeout: str = "15m") -> None:
+        """Request the first node's rotation, and wait until a moved Pod reports an error."""
+        self.request_rotation(recovery_timeout)
         self.wait_until(
             "a moved Pod fails",
             lambda: any(is_pull_failing(pod) or is_rejected(pod) for pod in self.world.pods()),

@@ -17,10 +17,12 @@ import requests
 
 from simulator.cluster.controllers import kubelets, podstatus
 from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES, NodeImages, failed_pulls
-from simulator.verdict.queries import annotation, is_leaving
+from simulator.verdict.queries import annotation, is_leaving, is_ready, label
 from tests.e2e.api import Api, Object
 from tests.scenarios.faults import PROBED
 
+LEASE = "noderotation-e2e/lease"
+"""Of the Pods that have this label with their pool's name, only the oldest is Ready."""
 _PERIOD = 0.5
 """The seconds between two searches for new Pods."""
 
@@ -54,6 +56,9 @@ def probing(api: Api, pool: str, registry: Registry | None = None) -> Iterator[N
             for pod in api.find("Pod", **selectors):
                 if annotation(pod, PROBED) and pod["spec"].get("nodeName") and not is_leaving(pod):
                     _start_unless_gone(api, pod, registry)
+            holder = _lease_holder(api, pool)
+            if holder and holder["status"]["phase"] == "Running" and not is_ready(holder):
+                _start_unless_gone(api, holder, registry)
 
     with ThreadPoolExecutor(1) as thread:
         running = thread.submit(run)
@@ -62,6 +67,13 @@ def probing(api: Api, pool: str, registry: Registry | None = None) -> Iterator[N
         finally:
             ending.set()
             running.result()
+
+
+def _lease_holder(api: Api, pool: str) -> Object | None:
+    """Return the oldest Pod that needs the pool's lease, or None while that Pod is still stopping."""
+    pods = api.find("Pod", labelSelector=f"{LEASE}={pool}")
+    oldest = min(pods, key=lambda pod: pod["metadata"]["creationTimestamp"], default=None)
+    return None if oldest is None or is_leaving(oldest) else oldest
 
 
 def _start_unless_gone(api: Api, pod: Object, registry: Registry | None) -> None:
@@ -84,6 +96,8 @@ def _start(api: Api, pod: Object, registry: Registry | None) -> None:
     elif rejected := kubelets.rejected_containers(pod, node):
         podstatus.cannot_create(pod, rejected)
     else:
-        podstatus.running(pod, now, is_ready=annotation(node, kubelets.READY_AFTER) != "never")
+        awaits_lease = label(pod, LEASE) and pod["status"]["phase"] == "Pending"
+        is_bad = annotation(node, kubelets.READY_AFTER) == "never"
+        podstatus.running(pod, now, is_ready=not is_bad and not awaits_lease)
     status = {"status": pod["status"]}
     api.patch("Pod", pod["metadata"]["name"], status, pod["metadata"]["namespace"], "status")

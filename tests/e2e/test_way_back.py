@@ -5,26 +5,20 @@ The nights run at the same time, each in its own NodePool.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
-from functools import partial
-from typing import TypeAlias
+from collections.abc import Iterator
 
 import pytest
 
 from simulator.cluster.controllers.kubelets import REJECTED_IMAGES
 from tests.e2e.bad_night import IMAGE, BadNight
 from tests.e2e.control_plane import ControlPlane
-from tests.e2e.drain.server import GracefulDrain
 from tests.e2e.history import Recorder
 from tests.e2e.installation import Installation
+from tests.e2e.nights import Night, playing_nights
 from tests.e2e.plays import Plays
-from tests.e2e.probes import probing
-from tests.e2e.stage import HookServer, RealStage
+from tests.e2e.stage import HookServer
 from tests.e2e.stages import DIES_AFTER
 from tests.scenarios.faults import annotate_new_nodes
-
-Night: TypeAlias = Callable[[BadNight], None]
 
 
 def neighbour_without_registry(night: BadNight) -> None:
@@ -150,23 +144,9 @@ def nights(
 ) -> Iterator[Plays]:
     """Start the selected nights, with the graceful drain."""
 
-    def play(name: str) -> None:
-        night = BadNight(RealStage(name, plane, history, server, crowded=True))
-        try:
-            with probing(plane.api, name, night.registry):
-                NIGHTS[name](night)
-        finally:
-            night.remove()
-
     tests = {item.name for item in request.session.items}
-    selected = [name for name in NIGHTS if f"{test_the_way_back.__name__}[{name}]" in tests]
-    drain = GracefulDrain(plane, installation)
-    with ExitStack() as stack:
-        drain.install()
-        stack.callback(drain.remove)
-        stack.enter_context(drain.serving(settings={"NODEROTATION_PROTECT_LAST_REPLICA": "true"}))
-        plays = Plays({name: partial(play, name) for name in selected}, len(selected))
-        stack.callback(plays.close)
+    selected = {k: v for k, v in NIGHTS.items() if f"{test_the_way_back.__name__}[{k}]" in tests}
+    with playing_nights(selected, plane, installation, history, server) as plays:
         yield plays
 
 

@@ -1,0 +1,45 @@
+"""Plays several nights at the same time, each in its own NodePool, with the graceful drain."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from typing import TypeAlias
+
+from tests.e2e.bad_night import BadNight
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.drain.server import GracefulDrain
+from tests.e2e.history import Recorder
+from tests.e2e.installation import Installation
+from tests.e2e.plays import Plays
+from tests.e2e.probes import probing
+from tests.e2e.stage import HookServer, RealStage
+
+Night: TypeAlias = Callable[[BadNight], None]
+
+
+@contextmanager
+def playing_nights(
+    nights: Mapping[str, Night],
+    plane: ControlPlane,
+    installation: Installation,
+    history: Recorder,
+    server: HookServer,
+) -> Iterator[Plays]:
+    def play(name: str) -> None:
+        night = BadNight(RealStage(name, plane, history, server, crowded=True))
+        try:
+            with probing(plane.api, name, night.registry):
+                nights[name](night)
+        finally:
+            night.remove()
+
+    drain = GracefulDrain(plane, installation)
+    with ExitStack() as stack:
+        drain.install()
+        stack.callback(drain.remove)
+        stack.enter_context(drain.serving(settings={"NODEROTATION_PROTECT_LAST_REPLICA": "true"}))
+        plays = Plays({name: partial(play, name) for name in nights}, len(nights))
+        stack.callback(plays.close)
+        yield plays
