@@ -1,0 +1,140 @@
+"""The next attempt of a node, for each kind of wait. There is a window every night from 01:00 to 05:00."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from hooks.rotation.model.durations import ALWAYS, NEVER
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.records import Revision
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.policy.last_chance import Queued, first_forced_start, last_chances
+from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.waits import Scope, returns_of_workloads
+
+MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
+MONDAY = datetime(2026, 12, 7, tzinfo=UTC)
+NIGHTLY = (Window("UTC", frozenset(range(7)), 60, 300),)
+POLICY = Policy("api", Selector(), NIGHTLY, move_first=True, rotate_drifted=True)
+WITH_DEADLINE = replace(POLICY, drift_deadline=3 * DAY)
+NODE = Claim("a", "u-a", MONDAY - DAY, drifted=True, drifted_at=MONDAY)
+"""A node that never expires. Under ``WITH_DEADLINE``, Thursday's window is the first after its deadline."""
+BAD = Revision("bad")
+
+
+def opens(day: int) -> datetime:
+    return MONDAY + day * DAY + HOUR
+
+
+def returned(
+    day: int, claim: str = "a", cause: Cause = Cause.UNKNOWN, after: timedelta = 20 * MINUTE
+) -> Return:
+    """Return a move in which the workload that is named after the NodeClaim has failed."""
+    failures = (FailedWorkload(claim, cause),)
+    return Return(claim, claim, opens(day) + after, (claim,), successor=claim, failures=failures)
+
+
+def next_start(*returns: Return, policy: Policy = POLICY, claim: Claim = NODE) -> datetime:
+    pool = Pool("api", returns=Returns(returns))
+    timetable = Timetable(policy, pool, MONDAY)
+    wait = timetable.next_attempt(claim, returns_of_workloads([pool], frozenset({"a", "shared"})))
+    return timetable.calendar.first_open(max(wait.until, returns[-1].at))
+
+
+def expiring(day: int) -> Claim:
+    """Return the node so that its last window is that of the given day."""
+    return replace(NODE, expire_after=opens(day) + 12 * HOUR - NODE.created)
+
+
+def test_the_first_return_waits_for_the_next_window_and_later_ones_for_a_week() -> None:
+    assert next_start(returned(0)) == opens(1)
+    assert next_start(returned(0), returned(1)) == opens(8)
+    assert next_start(returned(0), returned(1), returned(8, after=5 * HOUR)) == opens(15)
+
+
+def test_a_workload_makes_its_other_nodes_wait_and_no_others() -> None:
+    assert next_start(returned(0, "shared"), returned(1, "shared")) == opens(8)
+    assert next_start(returned(0, "other"), returned(1, "other")) == returned(1).at
+
+
+def test_no_wait_outlasts_the_last_window_in_which_the_back_off_applies() -> None:
+    assert next_start(returned(0), returned(1), claim=expiring(4)) == opens(4)
+    assert next_start(returned(0), returned(4), claim=expiring(4)) == opens(4) + 50 * MINUTE
+    again = returned(4, after=HOUR)
+    assert next_start(returned(4), again, claim=expiring(4)) == again.at + HOUR
+
+
+def test_the_drift_deadline_gives_another_attempt_and_begins_the_count_again() -> None:
+    returns = [returned(day) for day in (0, 1, 3, 4)]
+    starts = [next_start(*returns[:count], policy=WITH_DEADLINE) for count in (2, 3, 4)]
+    assert starts == [opens(3), opens(4), opens(11)]
+
+
+def test_trouble_of_several_workloads_ends_the_window_except_for_a_node_in_its_last() -> None:
+    returns = (returned(0, "b"), returned(0, "c", after=40 * MINUTE))
+    assert next_start(*returns) == opens(1)
+    assert next_start(*returns, claim=expiring(0)) == opens(0) + 70 * MINUTE
+    assert next_start(*returns, claim=expiring(0), policy=replace(POLICY, fallback=True)) == opens(
+        1
+    )
+
+
+AGAINST_THE_REVISION = (
+    replace(returned(0, "b", Cause.REVISION), revision=BAD),
+    replace(returned(0, "c", Cause.REVISION, HOUR), revision=BAD),
+)
+
+
+def test_a_revision_at_fault_is_tried_weekly_or_once_in_a_last_window() -> None:
+    assert next_start(*AGAINST_THE_REVISION, policy=WITH_DEADLINE) == opens(7)
+    assert next_start(*AGAINST_THE_REVISION, claim=expiring(4)) == opens(4)
+    assert next_start(*AGAINST_THE_REVISION, claim=expiring(0)) == opens(1)
+    pool = Pool("api", returns=Returns(AGAINST_THE_REVISION))
+    assert Timetable(POLICY, pool, MONDAY).next_attempt(NODE).scope is Scope.REVISION
+
+
+@pytest.mark.parametrize(
+    ("returns", "day"),
+    [
+        (AGAINST_THE_REVISION, 2),
+        ((returned(0), returned(1)), 2),
+        ((returned(0), returned(1, cause=Cause.WORKLOAD)), 8),
+        ((returned(0, "shared"), returned(1, "shared")), 8),
+    ],
+    ids=["revision", "own returns", "fault of the workload", "another node's returns"],
+)
+def test_a_successor_looks_for_a_newer_revision_if_no_node_can_show_one(
+    returns: tuple[Return, ...], day: int
+) -> None:
+    gone = (replace(each, revision=BAD, revision_gone=opens(1) + HOUR) for each in returns)
+    assert next_start(*gone) == opens(day)
+
+
+def test_a_superseded_return_causes_no_wait() -> None:
+    returns = (replace(returned(day), superseded=True) for day in (0, 1))
+    assert next_start(*returns) == returned(1).at
+
+
+def last_chance(claim: Claim, now: datetime, allowed: datetime = ALWAYS) -> datetime:
+    first = first_forced_start(WITH_DEADLINE, claim, allowed, now)
+    return last_chances(WITH_DEADLINE, [Queued(claim, not_before=first)], now).get("a", NEVER)
+
+
+def test_every_window_after_the_drift_deadline_is_a_last_chance_even_without_an_expiry() -> None:
+    assert opens(3) <= last_chance(NODE, MONDAY) < opens(3) + 4 * HOUR
+    assert opens(9) <= last_chance(NODE, opens(8) + 6 * HOUR) < opens(9) + 4 * HOUR
+    assert opens(2) <= last_chance(expiring(2), MONDAY) < opens(2) + 4 * HOUR
+
+
+def test_the_drift_deadline_forces_only_what_is_lasting_and_only_drifted_nodes() -> None:
+    assert opens(6) <= last_chance(NODE, MONDAY, MONDAY + 6 * DAY) < opens(6) + 4 * HOUR
+    assert last_chance(NODE, MONDAY, NEVER) == NEVER
+    assert last_chance(replace(NODE, drifted=False, drifted_at=None), MONDAY) == NEVER
+    assert last_chances(WITH_DEADLINE, [Queued(NODE, blocked=False)], opens(5)) == {}
