@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
@@ -161,4 +162,6 @@ class NodeLives:
             node.replaced = True
             now = model.now
             successor = successor_of(node, model.pool, now)
+            if model.evidence.revision is not None:
+                successor.claim = replace(successor.claim, revision=model.evidence.revision)
             self.add_node(successor, now + model.attempts.surge_time, starting=True)

@@ -143,6 +143,24 @@ def test_the_rotation_after_a_canary_waits_for_the_soak() -> None:
 
 
 @pytest.mark.slow
+def test_a_rollout_waits_for_the_drift_soak_after_its_first_node() -> None:
+    with DirectStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=3))
+        world.create()
+        world.register_after("1m")
+        budgets = [{"nodes": "0", "reasons": ["Drifted"]}]
+        template = {"metadata": {"labels": {"image": "new"}}}
+        change = {"disruption": {"budgets": budgets}, "template": template}
+        stage.api.patch("NodePool", world.name, {"spec": change})
+        stage.pause(30)
+        stage.api.apply_objects(policy(world.name, rotateDrifted=True, drift={"soak": "12m"}))
+        made = compare(stage, [world], replace(ASSUMED, span=20 * MINUTE))
+    first, second, third = (each.at for each in planned(made))
+    assert second - first == 12 * MINUTE
+    assert third - second < 5 * MINUTE
+
+
+@pytest.mark.slow
 def test_drifted_nodes_of_the_largest_workload_go_first() -> None:
     with DirectStage("w") as stage:
         world = begin_apps(stage, (1, 1, 3)).world

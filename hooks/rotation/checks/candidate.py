@@ -15,6 +15,7 @@ from typing import Self
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
+from hooks.rotation.checks.drift_soak import rollout_blocker
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.health.moved_pods import FailingPod
@@ -193,6 +194,12 @@ class Situation(PoolSituation):
     def soon_ahead(self) -> frozenset[str]:
         """The names of the NodeClaims that will be rotated early within a day, or by the next window."""
         return self.ahead.starting_by(add_clamped(self.now, max(DAY, self.schedule.period)))
+
+    @lazy
+    def soak_blocker(self) -> StartBlocker | None:
+        """Why ``drift.soak`` lets no further node be rotated for its drift, or None."""
+        soak = self.policy.drift_soak
+        return None if soak is None else rollout_blocker(self.obs, soak)
 
     @lazy
     def running(self) -> list[Running]:

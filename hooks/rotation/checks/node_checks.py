@@ -23,6 +23,7 @@ from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.state.lanes import belongs_to_other_lane
 
 # These blockers are built once, because a NodePool can be large.
@@ -60,6 +61,26 @@ def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
         situation.policy.rotate_ahead and situation.is_due_early(claim)
     )
     return None if due else _SKIP[SkipReason.TOO_YOUNG]
+
+
+def new_revision_has_soaked(situation: Situation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker for a Drifted node while the NodePool's new revision soaks, else None."""
+    blocker = situation.soak_blocker if claim.drifted else None
+    if blocker is None:
+        return None
+    # The trial of a halt replaces a node that is broken already.
+    if situation.pool.failures is not None and situation.pool.failures.trial == claim.name:
+        return None
+    # The soak must not make a node expire, or miss its drift deadline.
+    if situation.policy.rotate_ahead and situation.is_due_early(claim):
+        return None
+    due = situation.timetable.due_at(claim, situation.now)
+    limit = min(due, drift_deadline(situation.policy, claim))
+    if limit <= situation.now:
+        return None
+    if blocker.until is not None and limit < blocker.until:
+        return StartBlocker(blocker.reason, limit)
+    return blocker
 
 
 def node_exists(candidate: Candidate) -> StartBlocker | None:

@@ -283,6 +283,12 @@ class Reason(StrEnum):
         warns=False, intended=True, timed=False, harm=None, event=None,
         meaning="the NodePool is testing a new image or template on a single node first", advice="",
     )
+    DRIFT_SOAK = Traits(
+        "DriftSoak", Topic.POOL, OnDelete.STOP, Delay.OWN, Detail.SENTENCE,
+        warns=False, intended=True, timed=True, harm=None, event=None,
+        meaning="a new image or template runs on a tenth of the nodes until spec.drift.soak has passed",
+        advice="For an urgent patch, run `noderotation rotate --pool POOL --drifted --now`.",
+    )
     MOVED_PODS_FAILING = Traits(
         "MovedPodsFailing", Topic.POOL, OnDelete.POSTPONE, Delay.OWN, Detail.SENTENCE,
         warns=True, intended=False, timed=False, harm=None, event=Event(On.POOL, "Warning"),

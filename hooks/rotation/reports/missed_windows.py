@@ -14,7 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks import start
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
-from hooks.rotation.checks.node_checks import claim_is_ready
+from hooks.rotation.checks.node_checks import claim_is_ready, new_revision_has_soaked
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, SHORT_RESYNC_DELAY, Upkeep
@@ -120,6 +120,7 @@ def _left_over(view: View, then: Situation) -> list[Claim]:
         if is_due(then.timetable, claim, then.now)
         and claim.created <= then.now
         and not (claim.deleting or claim.name in rotating)
+        and new_revision_has_soaked(then, claim) is None
         and (
             at_once
             or then.timetable.due_at(claim, then.now) <= then.now

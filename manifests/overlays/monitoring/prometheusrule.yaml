@@ -65,7 +65,7 @@ spec:
               or
               max by (nodepool) (noderotation_reason{reason=~"CoolingDown|DryRun|Excluded|Frozen|Suspended"}) == 1
               or
-              max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|JobProtected|JobRunning|PodProtected"}) == 1
+              max by (nodepool) (noderotation_reason{reason=~"AwaitingCanary|DriftSoak|JobProtected|JobRunning|PodProtected"}) == 1
               or
               (max by (nodepool) (noderotation_verifying) > 0 unless max by (nodepool) (noderotation_verifications_overdue) > 0)
               or

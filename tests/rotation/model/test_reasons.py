@@ -46,6 +46,7 @@ PINNED = [
     "HealthUnknown",
     "JobRunning",
     "AwaitingCanary",
+    "DriftSoak",
     "MovedPodsFailing",
     "DriftLoop",
     "RotationStarted",
