@@ -888,6 +888,12 @@ spec:
                           window. If a window is always open, this is the number per 24 hours.
                         type: integer
                         minimum: 0
+                      rotateNowUntil:
+                        description: >-
+                          The time until which `noderotation rotate --now` lets requested nodes be rotated outside
+                          the maintenance windows. It is absent without such a request.
+                        type: string
+                        format: date-time
                       lastRotationAt:
                         description: The time at which the NodePool's last successful rotation ended.
                         type: string

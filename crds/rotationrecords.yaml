@@ -117,8 +117,8 @@ spec:
                   type: string
                   maxLength: 253
                   description: >-
-                    Why the attempt started: Age, Drift, Requested, Ahead or Trial. Without an attempt, why the node
-                    was deleted, such as Underutilized.
+                    Why the attempt started: Age, Drift, Requested, RequestedNow, Ahead or Trial. Without an
+                    attempt, why the node was deleted, such as Underutilized.
                 message:
                   type: string
                   maxLength: 1024

@@ -13,7 +13,7 @@ from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, budget_for, pause
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
-from hooks.rotation.move_context import OVERTIME
+from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.policy.consolidation import ALWAYS, Pause, missing_pauses, paused_time
 from hooks.rotation.policy.schedule import expected_drain_time, max_rotation_time
 

@@ -84,6 +84,11 @@ The ``roll-back`` and ``rest`` steps write this annotation, and no step removes 
 """
 DUE_BEFORE: Final = PREFIX + "due-before"
 """Every NodeClaim created before this time (RFC 3339) is due for rotation. Set by ``noderotation rotate``."""
+ROTATE_NOW: Final = PREFIX + "rotate-now"
+"""The NodeClaims that may be rotated outside the maintenance windows, and until when (JSON).
+
+``noderotation rotate --now`` sets this annotation, and a sync removes it when the request is over.
+"""
 RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 """The ``due-before`` value for which the RenewalCompleted Event has already been emitted."""
 
@@ -413,6 +418,7 @@ ROTATIONPOLICY_GROUP: Final = f"{POLICY_KIND}.{POLICY_GROUP}/{POLICY_VERSION}"
 ROTATION_STARTED: Final = "RotationStarted"
 ROTATION_COMPLETED: Final = "RotationCompleted"
 RENEWAL_COMPLETED: Final = "RenewalCompleted"
+ROTATE_NOW_ENDED: Final = "RotateNowEnded"
 ROTATION_POSTPONED: Final = "RotationPostponed"
 ROTATION_WAITING: Final = "RotationWaiting"
 WINDOW_MISSED: Final = "WindowMissed"

@@ -11,7 +11,7 @@ from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.reason_traits import Harm
-from hooks.rotation.move_context import OVERTIME
+from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.policy.schedule import drift_deadline
 
 
@@ -43,6 +43,9 @@ def terms_of_move(
         return None
     calendar = situation.timetable.calendar
     closes = calendar.window_over(start)
+    request = situation.pool.urgent
+    if request is not None and situation.pool.is_urgent(node.claim.name, start):
+        closes = max(closes, request.until)
     overdue = add_clamped(closes, OVERTIME)
     # A node with a hazard is rotated only on its last chance.
     has_hazard = bool(node.load.hazards_at(start))

@@ -135,6 +135,9 @@ class PoolSimulator:
         model = self._model
         now = model.now
         trial = [n for n in model.queue if n.claim.name == model.trial] if model.trial else []
+        if model.pool.urgent_until(now) is not None:
+            # The search then considers the trial beside the requested nodes.
+            trial = []
         if lane is not None and trial:
             blocker = model.blocker_in(lane, model.trial)
         if lane is None or (blocker is not None and blocker.reason is Reason.DRAINING):

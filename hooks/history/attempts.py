@@ -130,6 +130,8 @@ def attempt_of_move(record: VerificationRecord) -> Attempt:
 
 
 def _why_started(pool: Pool, claim: Claim, policy: Policy | None, started: datetime) -> str:
+    if pool.is_urgent(claim.name, started):
+        return "RequestedNow"
     if pool.failures is not None and pool.failures.trial == claim.name:
         return "Trial"
     if pool.lane_of(claim.name).for_drift == claim.name:

@@ -27,6 +27,7 @@ from hooks.rotation.model.records import (
     VerificationRecord,
     Watch,
 )
+from hooks.rotation.model.urgent import UrgentRequest
 
 Record = TypeVar(
     "Record",
@@ -41,6 +42,7 @@ Record = TypeVar(
     Hold,
     MoveState,
     Returns,
+    UrgentRequest,
 )
 
 STORED_YEARS: Final = range(1970, 9000)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from datetime import datetime
+from typing import NamedTuple
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.failover import pods_kept_for_failover
@@ -18,6 +18,7 @@ from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.move.going_back import is_return_over
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.lateness import with_outcome
@@ -26,9 +27,6 @@ from hooks.rotation.move.progress import Progress, read_progress
 from hooks.rotation.move.wording import describe_given_up, describe_refusal
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.schedule import drift_deadline
-
-OVERTIME: Final = timedelta(hours=1)
-"""How long after the end of its maintenance window a move still evicts Pods."""
 
 
 class Ending(NamedTuple):
@@ -275,6 +273,7 @@ class MovingRotation(GovernedRotation):
         recently = self.now - OVERTIME
         if (
             _is_about_to_expire(self, self.move.started)
+            or self.pool.is_urgent(self.claim.name, self.now)
             or calendar_of(self.policy, recently).first_open(recently) <= self.now
         ):
             return None

@@ -49,6 +49,7 @@ from hooks.rotation.upkeep.move_permissions import review_permissions
 from hooks.rotation.upkeep.registration import record_registration
 from hooks.rotation.upkeep.returns import review_returns
 from hooks.rotation.upkeep.setbacks import record_setbacks
+from hooks.rotation.upkeep.urgent import review_urgent_request
 from hooks.rotation.upkeep.verify.lanes import review_rotations
 
 ContextT = TypeVar("ContextT")
@@ -499,6 +500,7 @@ def _upkeep(view: View, decision: Decision) -> Upkeep:
         + review_drift_probe(view)
         + review_returns(view)
         + review_permissions(view)
+        + review_urgent_request(view.obs)
         + record_registration(view.obs)
         + report_missed_windows(view)
         + publish_health_unknown(view.obs, decision, verified)

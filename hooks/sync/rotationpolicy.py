@@ -113,6 +113,7 @@ def _pool_status(pool: PoolStatus) -> dict[str, object]:
         canary=pool.canary,
         halted=pool.halted or None,
         driftLoop=pool.drift_loop or None,
+        rotateNowUntil=_format_optional_time(pool.rotate_now_until),
         returnedNodes=pool.returned_nodes or None,
     )
 

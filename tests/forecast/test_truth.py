@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -23,7 +24,7 @@ from tests.scenarios.apps import begin_apps
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.foreseen import foresee, grow, happened, planned
 from tests.scenarios.manifests import DO_NOT_DISRUPT, NAMESPACE, Shape
-from tests.scenarios.policies import ALWAYS_OPEN, policy, stamp
+from tests.scenarios.policies import ALWAYS_OPEN, closed_window, policy, stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
 from tests.soak.lanes.direct import DirectStage
@@ -158,6 +159,21 @@ def test_a_rollout_waits_for_the_drift_soak_after_its_first_node() -> None:
     first, second, third = (each.at for each in planned(made))
     assert second - first == 12 * MINUTE
     assert third - second < 5 * MINUTE
+
+
+@pytest.mark.slow
+def test_only_the_nodes_of_rotate_now_are_rotated_outside_the_windows() -> None:
+    with DirectStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=3))
+        world.create()
+        world.register_after("1m")
+        now = stage.now()
+        urgent = world.claims()[1:]
+        request = {"since": stamp(now), "until": stamp(now + 30 * MINUTE), "claims": urgent}
+        world.annotate_pool(due_before=stamp(now), rotate_now=json.dumps(request))
+        stage.api.apply_objects(policy(world.name, maintenanceWindows=[closed_window(now)]))
+        made = compare(stage, [world], replace(ASSUMED, span=10 * MINUTE))
+    assert sorted(each.claim for each in planned(made)) == urgent
 
 
 @pytest.mark.slow

@@ -97,6 +97,13 @@ class PoolSituation:
         self.rotated_claim = self.lane.anchor
         """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
+    @property
+    def is_urgent(self) -> bool:
+        """Whether ``rotate --now`` applies to the lane's NodeClaim or, in a free lane, to any NodeClaim."""
+        if self.rotated_claim:
+            return self.pool.is_urgent(self.rotated_claim, self.now)
+        return self.pool.urgent_until(self.now) is not None
+
     @lazy
     def timetable(self) -> Timetable:
         """The usable windows and the due time of each node."""

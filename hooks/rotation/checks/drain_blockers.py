@@ -159,8 +159,13 @@ def is_kept_although_unready(
     """Return whether the Pod is not Ready, and its PodDisruptionBudget should still delay the drain."""
     if pod.ready or pod.deleting or not refusing_budgets(pod, budgets):
         return False
-    # The Pods on the faulty node of a halt can recover only by leaving that node.
-    return not any(pool.failures and pool.failures.trial == claim.name for pool in reader.pools())
+    # The Pods on the faulty node of a halt or of a rollback can recover only by leaving that node.
+    for pool in reader.pools():
+        if pool.failures is not None and pool.failures.trial == claim.name:
+            return False
+        if pool.urgent is not None and claim.name in pool.urgent.claims:
+            return False
+    return True
 
 
 def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str | None:

@@ -6,7 +6,7 @@ the NodePool.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -14,6 +14,7 @@ from typing import Final
 from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.health.recovery import quote_pod
+from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.verdict import RECENT, time_to_fail
 from hooks.rotation.model.blame import Witness, against_the_revision, blame, witnesses_of
 from hooks.rotation.model.blockers import StartBlocker
@@ -23,7 +24,7 @@ from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import workload_key
 
@@ -36,7 +37,16 @@ def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) ->
     # During a halt, only the trial is rotated, and its purpose is to repair such Pods.
     if not policy.safety.enforce or halt_of(pool, policy) is not None:
         return []
-    return find_failures(reader, pool, policy.safety, now)
+    failures = find_failures(reader, pool, policy.safety, now)
+    if pool.urgent_until(now) is None:
+        return failures
+    return [each for each in failures if not _is_rolled_back(reader, pool, each, now)]
+
+
+def _is_rolled_back(reader: Reader, pool: Pool, failure: FailingPod, now: datetime) -> bool:
+    """Return whether ``rotate --now`` replaces the failing Pod's node with a node of another revision."""
+    claim = claim_of_node(reader, reader.node(failure.pod.node_name))
+    return claim is not None and claim.drifted and pool.is_urgent(claim.name, now)
 
 
 def blocker_of_any_drain(
@@ -96,24 +106,31 @@ def blocker_while_there_is_time(
 
 
 def evidence_for_a_halt(
-    failures: Sequence[FailingPod], pool: Pool, safety: Safety, now: datetime
+    failures: Sequence[FailingPod],
+    pool: Pool,
+    safety: Safety,
+    now: datetime,
+    soaking: Container[str] = (),
 ) -> list[FailingPod]:
     """Return the failures that together show that the new nodes are faulty, or an empty list.
 
     They must come from ``failureThreshold`` rotations. The NodePool's returns add to the evidence.
+    ``soaking`` names the Nodes whose revision is in its ``drift.soak``.
     """
     # A rotation that is still in its lane gets its own verdict first.
     watched = {rotation.claim for rotation in pool.watch.rotations}
     counted = [each for each in failures if each.counts_at(now) and each.rotation.claim in watched]
     returned = witnesses_of(each for each in pool.returns.moves if each.revision is not None)
-    witnesses = against_the_revision([*returned, *map(_witness_of, counted)])
-    evidence = [each for each in counted if _witness_of(each) in witnesses]
+    witnesses = against_the_revision([*returned, *(_witness_of(e, soaking) for e in counted)])
+    evidence = [each for each in counted if _witness_of(each, soaking) in witnesses]
     rotations = {each.rotation.claim for each in evidence}
     return evidence if len(rotations) >= safety.failure_threshold else []
 
 
-def _witness_of(failure: FailingPod) -> Witness:
+def _witness_of(failure: FailingPod, soaking: Container[str] = ()) -> Witness:
     rotation = failure.rotation
+    # A soak may have only one node, so no second witness can be expected. But any node can be lost.
+    is_soaking = failure.pod.node_name in soaking and failure.verdict.sign is not Sign.LOST
     return Witness(
         workload_key(failure.pod),
         failure.pod.node_name,
@@ -121,6 +138,7 @@ def _witness_of(failure: FailingPod) -> Witness:
         rotation.new_image,
         changes_revision=rotation.changes_revision,
         works_on_old_node=failure.works_on_old_node,
+        is_drained_canary=is_soaking and failure.works_on_old_node,
     )
 
 

@@ -17,6 +17,7 @@ from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.move_checks import move_is_permitted
 from hooks.rotation.checks.pool_checks import (
+    halt_spares_node,
     last_rotation_is_verified,
     not_halted,
     records_are_valid,
@@ -92,7 +93,10 @@ def cancellation(situation: PoolSituation, claim: Claim) -> Reason | None:
     For example, the NodePool is halted, or the drift that started the rotation no longer counts.
     """
     blocker = (
-        records_are_valid(situation) or not_halted(situation) or move_is_permitted(situation, claim)
+        records_are_valid(situation)
+        or not_halted(situation)
+        or halt_spares_node(situation, claim)
+        or move_is_permitted(situation, claim)
     )
     has_just_returned = claim.state is None and bool(situation.pool.returns.of_claim(claim.name))
     # After a return, the response that ends the rotation may have been lost.

@@ -66,7 +66,7 @@ def claim_is_due(situation: Situation, claim: Claim) -> StartBlocker | None:
 def new_revision_has_soaked(situation: Situation, claim: Claim) -> StartBlocker | None:
     """Return a blocker for a Drifted node while the NodePool's new revision soaks, else None."""
     blocker = situation.soak_blocker if claim.drifted else None
-    if blocker is None:
+    if blocker is None or situation.pool.is_urgent(claim.name, situation.now):
         return None
     # The trial of a halt replaces a node that is broken already.
     if situation.pool.failures is not None and situation.pool.failures.trial == claim.name:

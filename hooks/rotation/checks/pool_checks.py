@@ -19,7 +19,7 @@ from hooks.rotation.policy.due import active_exclusion
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.schedule import failure_pause
 from hooks.rotation.policy.windows import next_opening, open_occurrence
-from hooks.rotation.state.halt import describe_halt, halt_of
+from hooks.rotation.state.halt import describe_halt, halt_of, may_replace_during_halt
 from hooks.rotation.state.records import blocks_lane
 
 SUSPEND_SETTING: Final = "NODEROTATION_SUSPEND"
@@ -73,9 +73,27 @@ def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
 
 def not_halted(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker while the NodePool is halted, unless the lane rotates the halt's trial."""
+    # `halt_spares_node` then decides for each node.
+    return None if situation.is_urgent else _halt_blocker(situation, situation.rotated_claim)
+
+
+def halt_spares_node(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return the halt's blocker during ``rotate --now``, except for a requested node that is faulty."""
+    request = situation.pool.urgent
+    halt = halt_of(situation.pool, situation.policy)
+    if request is None or halt is None or not situation.is_urgent:
+        return None
+    # If one of the request's own rotations has failed, the pinned image is no repair.
+    is_rollback = claim.name in request.claims and halt.move.claim not in request.claims
+    if is_rollback and may_replace_during_halt(halt, claim):
+        return None
+    return _halt_blocker(situation, claim.name)
+
+
+def _halt_blocker(situation: PoolSituation, claim: str | None) -> StartBlocker | None:
     pool = situation.pool.name
     failures = halt_of(situation.pool, situation.policy)
-    if failures is None or (failures.trial and situation.rotated_claim == failures.trial):
+    if failures is None or (failures.trial and claim == failures.trial):
         return None
     why = (
         "workloads or the new node were unhealthy after an earlier rotation (to continue, fix the cause,"
@@ -108,6 +126,18 @@ def not_on_hold(situation: PoolSituation) -> StartBlocker | None:
 
 def window_is_open(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if none of the policy's maintenance windows is open, else None."""
+    # `window_is_open_for_node` then decides for each node.
+    return None if situation.is_urgent else _window_blocker(situation)
+
+
+def window_is_open_for_node(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return a blocker outside the windows for a node that the open ``rotate --now`` leaves out."""
+    if not situation.is_urgent or situation.pool.is_urgent(claim.name, situation.now):
+        return None
+    return _window_blocker(situation)
+
+
+def _window_blocker(situation: PoolSituation) -> StartBlocker | None:
     windows = situation.policy.windows
     now = situation.now
     if open_occurrence(windows, now) is not None:

@@ -25,6 +25,7 @@ from hooks.rotation.successor.placeholder import label_value
 POOL_KEYS: Final = (
     names.LAST_FAILURE_AT,
     names.DUE_BEFORE,
+    names.ROTATE_NOW,
     names.RENEWED_BEFORE,
     names.AWAITED,
     names.LAST_VERIFIED,

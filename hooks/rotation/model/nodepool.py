@@ -28,6 +28,7 @@ from hooks.rotation.model.records import (
     Watch,
 )
 from hooks.rotation.model.selectors import Requirement
+from hooks.rotation.model.urgent import OVERTIME, UrgentRequest
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +47,7 @@ class Pool:
     hold: Hold | None = None
     last_failure_at: ParsedTime = None
     due_before: ParsedTime = None
+    rotate_now: UrgentRequest | Malformed | None = None
     awaited: str | None = None
     renewed_before: str | None = None
     last_verified: VerificationRecord | None = None
@@ -123,6 +125,25 @@ class Pool:
     def move_problem(self) -> str:
         """Why the hook server may not move Pods, or "" if it may or has not checked yet."""
         return "" if self.move_check == names.MOVE_CHECK_PASSED else self.move_check
+
+    @property
+    def urgent(self) -> UrgentRequest | None:
+        """The request of ``rotate --now``, or None if there is none or it is invalid. It may have expired."""
+        return self.rotate_now if isinstance(self.rotate_now, UrgentRequest) else None
+
+    def urgent_until(self, now: datetime) -> datetime | None:
+        """Return when the request of ``rotate --now`` ends, or None if no request is open."""
+        request = self.urgent
+        return request.until if request is not None and request.is_open(now) else None
+
+    def is_urgent(self, claim: str, now: datetime) -> bool:
+        """Return whether ``rotate --now`` lets the named NodeClaim's rotation start, or continue."""
+        request = self.urgent
+        if request is None or claim not in request.claims:
+            return False
+        if self.lane_of(claim).anchor == claim:
+            return request.is_open(now, OVERTIME)
+        return request.is_open(now)
 
     def is_frozen(self, now: datetime) -> bool:
         """Return whether the ``freeze`` annotation pauses rotations at ``now``."""

@@ -152,6 +152,8 @@ class FailedRotations:
     """The name of the failed new NodeClaim that is rotated during the halt, to try a changed revision."""
     time_to_fail: int = 0
     """The seconds for which the Pods worked before they failed, if they did."""
+    during_soak: bool = False
+    """Whether the Pods failed during ``drift.soak``, so that they may work only while there is no load."""
     trial_is_harmless: bool = False
     """Whether the trial's node runs no Ready workload Pod, so that the trial needs no maintenance window."""
     faulty: tuple[str, ...] = ()

@@ -56,6 +56,14 @@ class Timetable:
         """The policy's usable maintenance windows."""
         return calendar_of(self.policy, self._today, self.schedule.stretch)
 
+    @lazy
+    def _calendar_of_waits(self) -> Calendar:
+        """The calendar in which ``rotate --now`` is a window, so that a return is not repeated during it."""
+        request = self.pool.urgent
+        if request is None or not request.is_plausible(self._today):
+            return self.calendar
+        return self.calendar.with_extra_window(request.since, request.until)
+
     def new_node(self, created: datetime) -> Claim:
         """Return a NodeClaim without a name, as the NodePool would create it at the given time."""
         life = self.pool.expire_after
@@ -80,7 +88,7 @@ class Timetable:
         """The waits that concern all nodes, before :meth:`next_attempt` cuts them short for one node."""
         if not self.policy.move_first or not self.pool.returns.moves:
             return []
-        return list(waits_of_the_nodepool(self.policy, self.calendar, self.pool))
+        return list(waits_of_the_nodepool(self.policy, self._calendar_of_waits, self.pool))
 
     def next_attempt(self, claim: Claim, of_workloads: Iterable[Sequence[Return]] = ()) -> Wait:
         """Return from when the node may be tried again after failures, and why not earlier.
@@ -89,7 +97,7 @@ class Timetable:
         """
         waits = [*self.nodepool_waits]
         if claim.state is ClaimState.FAILED:
-            waits.append(wait_after_attempt(self.policy, self.calendar, claim))
+            waits.append(wait_after_attempt(self.policy, self._calendar_of_waits, claim))
         if self.policy.move_first:
             own = [each for each in self.pool.returns.standing if each.claim == claim.name]
             groups = [(Scope.NODE, own), *((Scope.WORKLOAD, each) for each in of_workloads)]
@@ -97,7 +105,9 @@ class Timetable:
             for scope, returns in groups:
                 if returns:
                     waits.append(
-                        wait_after_returns(self.policy, self.calendar, scope, returns, overdue)
+                        wait_after_returns(
+                            self.policy, self._calendar_of_waits, scope, returns, overdue
+                        )
                     )
         shortened = (self.cut_short(claim, wait) for wait in waits)
         return max(shortened, key=lambda wait: wait.until, default=NO_WAIT)

@@ -69,6 +69,7 @@ def _invalid_pool_annotations(pool: Pool) -> Iterator[tuple[str, str]]:
         (names.LAST_FAILURE_AT, pool.last_failure_at),
         *((lane_key(lane.number, names.DRAINING_AT), lane.draining_at) for lane in lanes),
         (names.DUE_BEFORE, pool.due_before),
+        (names.ROTATE_NOW, pool.rotate_now),
     )
     for key, value in stamps:
         if isinstance(value, Malformed):

@@ -84,6 +84,7 @@ class PoolStatus:
     """The old NodeClaim's name, while a rotation onto an unproven revision runs or is being verified."""
     halted: bool = False
     drift_loop: bool = False
+    rotate_now_until: datetime | None = None
     returned_nodes: int = 0
     """The number of nodes that are kept because their moves went back."""
 
@@ -179,6 +180,7 @@ def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> P
         rotations=rotations if len(rotations) > 1 else (),
         verifying=len(pending_verifications(pool)),
         returned_nodes=len(pool.returns.latest_of_each_node),
+        rotate_now_until=pool.urgent_until(now),
         canary=canary[:_MAX_NAME_LENGTH] if canary else None,
         last_rotation_at=max(
             (end for end in rotation_ends if isinstance(end, datetime)), default=None

@@ -9,6 +9,7 @@ from typing import Final
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 
@@ -22,6 +23,19 @@ def halt_of(pool: Pool, policy: Policy) -> FailedRotations | None:
     failures = pool.failures
     halted = safety.enforce and failures is not None and failures.count >= safety.failure_threshold
     return failures if halted else None
+
+
+def may_replace_during_halt(halt: FailedRotations, claim: Claim) -> bool:
+    """Return whether the node has the revision that caused the halt, and its successor would not."""
+    if not claim.drifted:
+        return False
+    # Until the old image is pinned, it is the good nodes that are Drifted.
+    failed = halt.move
+    if claim.created >= failed.started or claim.node_name == failed.successor:
+        return True
+    if failed.new_image and failed.new_image != failed.old.image:
+        return claim.revision.image == failed.new_image
+    return claim.revision == failed.new != failed.old
 
 
 def faulty_nodes(pool: Pool, policy: Policy | None) -> tuple[str, ...]:

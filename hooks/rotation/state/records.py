@@ -25,6 +25,7 @@ from hooks.rotation.model.records import (
     Watch,
     Workload,
 )
+from hooks.rotation.model.urgent import UrgentRequest
 
 
 def to_annotation(
@@ -38,7 +39,8 @@ def to_annotation(
     | HealthUnknown
     | Hold
     | MoveState
-    | Returns,
+    | Returns
+    | UrgentRequest,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))
@@ -53,6 +55,8 @@ def _to_json(value: object) -> object:
         while parts and value._field_defaults.get(parts[-1][0], ...) == parts[-1][1]:
             parts.pop()
         return [part for _, part in parts]
+    if isinstance(value, frozenset):
+        return sorted(value)
     if isinstance(value, tuple):
         return [_to_json(part) for part in value]
     return format_timestamp(value) if isinstance(value, datetime) else value

@@ -178,11 +178,22 @@ def _may_fail_again(
     record = failures.move
     verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
     ready = [each for each in verdicts if each.pod.ready and not workload.finite]
+    new = {c.node_name: c for c in view.obs.claims if c.revision == record.new}
+    if failures.during_soak:
+        # The Pods that a rollback has moved on need not prove the old revision.
+        ready = [each for each in ready if each.pod.node_name in new]
     # A Pod that a user has deleted is replaced by one that has never crashed.
     soak = 2 * timedelta(seconds=min(max(failures.time_to_fail, 0), RECENT.total_seconds()))
     if record.relapsed or any(each.pod.restarts for each in ready):
         soak = max(soak, policy.safety.canary_soak)
-    return view.now < soak_end(ready, soak)
+    if view.now < soak_end(ready, soak):
+        return True
+    if not failures.during_soak or policy.drift_soak is None:
+        return False
+    # Pods that fail under load recover every night. That must not end the halt while Karpenter still
+    # launches the same revision.
+    suspects = [each for each in ready if not new[each.pod.node_name].drifted]
+    return view.now < soak_end(suspects, policy.drift_soak)
 
 
 def _changed_revision_is_proven(view: View, policy: Policy, record: VerificationRecord) -> bool:

@@ -125,7 +125,7 @@ def _could_rotate(obs: Observation, policy: Policy) -> bool:
     if any(lane.anchor not in draining for lane in obs.pool.active_lanes):
         return True
     situation = Governed(replace(obs, pool=replace(obs.pool, hold=None)), policy).situation
-    if halt := halt_of(obs.pool, policy):
+    if (halt := halt_of(obs.pool, policy)) and not situation.is_urgent:
         situation.rotated_claim = halt.trial
     if pool_blocker(situation, _LASTING_CHECKS) is not None:
         return False

@@ -151,7 +151,12 @@ def _add_failure(earlier: FailedRotations, latest: FailedRotations) -> FailedRot
     if latest.move.claim == earlier.move.claim:
         count -= 1
     return replace(
-        latest, count=count, move=record, faulty=earlier.faulty, time_to_fail=earlier.time_to_fail
+        latest,
+        count=count,
+        move=record,
+        faulty=earlier.faulty,
+        time_to_fail=earlier.time_to_fail,
+        during_soak=earlier.during_soak,
     )
 
 

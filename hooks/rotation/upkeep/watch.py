@@ -2,6 +2,7 @@
 
 The NodePool's ``watched`` annotation names a few earlier rotations with their new Nodes and the versions of
 their workloads. :mod:`hooks.rotation.checks.failing_pods` examines those Pods before each start and delete.
+During ``drift.soak``, an idle NodePool examines them too, because the load comes between the windows.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from hooks.rotation.checks.drift_soak import soak_of
 from hooks.rotation.checks.failing_pods import (
     describe_moved_pod,
     describe_read_error,
@@ -72,19 +74,23 @@ def review_watch(
 
     ``broken`` are the workloads that have not recovered from their rotations.
     """
-    watch = _updated(view, policy, review, [each for each in broken if each.suspect])
+    soaking = _soaking_nodes(view, policy)
+    watch = _updated(view, policy, review, [each for each in broken if each.suspect], soaking)
+    is_soaking = decision.step is Step.IDLE and any(
+        soaking.intersection(e.hosts) for e in watch.rotations
+    )
     is_drain_next = decision.reason in _BLOCKED or decision.step is Step.START
     # A workload that fails on the new nodes can make all remaining nodes wait, which must not hide it.
     is_degraded = decision.reason in _DEGRADED and bool(watch.rotations)
-    if not (review.setbacks or is_drain_next or is_degraded):
+    if not (review.setbacks or is_drain_next or is_degraded or is_soaking):
         return WatchReview(watch)
     pool = replace(view.pool, watch=watch)
     try:
         # The check before the start or the delete has usually read the same Pods in this sync.
         failures = failures_under(policy, view.reader, pool, view.now)
-        evidence = evidence_for_a_halt(failures, pool, policy.safety, view.now)
+        evidence = evidence_for_a_halt(failures, pool, policy.safety, view.now, soaking)
         if evidence:
-            return WatchReview(NOTHING_WATCHED, halt=_failures_of(view, evidence))
+            return WatchReview(NOTHING_WATCHED, halt=_failures_of(view, evidence, soaking))
     except ReadTimeoutError:
         return WatchReview(watch)
     except ReadError as error:
@@ -101,10 +107,18 @@ def review_watch(
     return WatchReview(watch, upkeep=upkeep)
 
 
+def _soaking_nodes(view: View, policy: Policy) -> frozenset[str]:
+    if policy.drift_soak is None:
+        return frozenset()
+    return frozenset(claim.node_name for claim in soak_of(view.obs, policy.drift_soak).nodes)
+
+
 # --- The record. ---
 
 
-def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Broken]) -> Watch:
+def _updated(
+    view: View, policy: Policy, review: Review, suspected: Sequence[Broken], soaking: frozenset[str]
+) -> Watch:
     suspects = {each.claim for each in suspected}
     stored = view.pool.watch
     by_claim = {each.claim: each for each in stored.rotations}
@@ -121,7 +135,9 @@ def _updated(view: View, policy: Policy, review: Review, suspected: Sequence[Bro
                 each.claim, each.started, (each.workload,), old=revision, new=revision
             )
             by_claim[each.claim] = _to_watch(view, record, by_claim.get(each.claim))
-    rotations = [each for each in by_claim.values() if _is_worth_watching(view, each, suspects)]
+    rotations = [
+        each for each in by_claim.values() if _is_worth_watching(view, each, suspects, soaking)
+    ]
     rotations.sort(key=lambda each: (each.started, each.claim))
     failing = [e for e in rotations if e.claim in stored.failing or e.claim in suspects]
     failing = failing[-max(_MAX_FAILING, policy.safety.failure_threshold) :]
@@ -172,7 +188,9 @@ def _moved_to_new_nodes(view: View, record: VerificationRecord) -> list[Pod]:
     return [p for p in pods.values() if p.node_name in new_nodes and p.is_newer(record.started)]
 
 
-def _is_worth_watching(view: View, rotation: VerificationRecord, suspects: Container[str]) -> bool:
+def _is_worth_watching(
+    view: View, rotation: VerificationRecord, suspects: Container[str], soaking: frozenset[str]
+) -> bool:
     claims = [claim for claim in view.obs.claims if not claim.deleting]
     if view.now - rotation.started > _MAX_AGE:
         return False
@@ -182,6 +200,8 @@ def _is_worth_watching(view: View, rotation: VerificationRecord, suspects: Conta
         return True
     if not rotation.changes_revision:
         return False
+    if soaking.intersection(rotation.hosts):
+        return True
     # The rollout is over when no node is left to replace.
     return any(c.drifted or c.revision == rotation.old != rotation.new for c in claims)
 
@@ -189,7 +209,9 @@ def _is_worth_watching(view: View, rotation: VerificationRecord, suspects: Conta
 # --- The reports. ---
 
 
-def _failures_of(view: View, evidence: Sequence[FailingPod]) -> FailedRotations:
+def _failures_of(
+    view: View, evidence: Sequence[FailingPod], soaking: Container[str]
+) -> FailedRotations:
     """Return the record of the halt for the failures that together show that the new nodes are faulty."""
     first = min((each.rotation for each in evidence), key=lambda rotation: rotation.started)
     last = max(evidence, key=lambda each: each.rotation.started)
@@ -212,6 +234,7 @@ def _failures_of(view: View, evidence: Sequence[FailingPod]) -> FailedRotations:
         instance_type="" if claim is None else claim.instance_type,
         deadline=first_deadline(view),
         cause=quote_pod(last.pod),
+        during_soak=any(each.pod.node_name in soaking for each in evidence),
         time_to_fail=int(max(time_to_fail(each.pod) for each in evidence).total_seconds()),
     )
 

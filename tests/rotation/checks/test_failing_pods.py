@@ -17,11 +17,13 @@ from hooks.rotation.health.moved_pods import FailingPod, find_failures
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Controller, Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Safety
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, FailedRotations, Revision, Unrecovered, Workload
+from hooks.rotation.model.urgent import UrgentRequest
 from hooks.rotation.model.verdicts import Cause
 from tests.rotation.health.moved import (
     NEW,
@@ -33,7 +35,7 @@ from tests.rotation.health.moved import (
     stuck,
     watching,
 )
-from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
+from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
 TWO_NODES = watching(rotation(), rotation("second"))
 DB = Workload("shop", "StatefulSet", "db", 1)
@@ -159,3 +161,11 @@ def test_a_sync_that_is_out_of_time_decides_nothing() -> None:
     reader = reader_of(crashed("db-0"), error=ReadTimeoutError())
     with pytest.raises(ReadTimeoutError):
         blocker_of_any_drain(DEFAULT_POLICY, reader, watching(), NOW)
+
+
+@pytest.mark.parametrize("drifted", [True, False])
+def test_failing_pods_do_not_postpone_the_rollback_of_their_node(drifted: bool) -> None:
+    pool = watching(rotate_now=UrgentRequest(NOW, NOW + MINUTE, frozenset({"new"})))
+    claims = [claim("new", drifted=drifted)]
+    reader = reader_of(*WITHOUT_REGISTRY, nodes=[Node("new", owner_claim="new")], claims=claims)
+    assert (blocker_of_any_drain(DEFAULT_POLICY, reader, pool, NOW) is None) is drifted

@@ -29,6 +29,7 @@ from hooks.rotation.model.records import (
     Workload,
 )
 from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.urgent import UrgentRequest
 from tests.rotation.health.objects import MINUTE, NOW, app, claim, pod, reader_of
 
 OLD = claim("old", termination_grace_period=60 * MINUTE)
@@ -109,6 +110,12 @@ def test_the_unready_pods_of_a_faulty_node_do_not_block_its_trial() -> None:
         "api", failures=FailedRotations(1, NOW, VerificationRecord("gone", NOW), trial="old")
     )
     assert reasons(reader_of(UNREADY, pdbs=[CLOSED], pools=[halted])) == []
+
+
+@pytest.mark.parametrize(("requested", "blocked"), [("old", False), ("other", True)])
+def test_unready_pods_do_not_block_a_node_of_rotate_now(requested: str, blocked: bool) -> None:
+    pool = Pool("api", rotate_now=UrgentRequest(NOW, NOW + MINUTE, frozenset({requested})))
+    assert bool(reasons(reader_of(UNREADY, pdbs=[CLOSED], pools=[pool]))) is blocked
 
 
 @pytest.mark.parametrize(

@@ -132,6 +132,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "last-rotation-at",
             "last-failure-at",
             "due-before",
+            "rotate-now",
             "renewed-before",
             "awaited",
             "moving",

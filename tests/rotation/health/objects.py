@@ -58,6 +58,9 @@ class _Reader:
     node_pools: Sequence[Pool]
     scalers: Sequence[Autoscaler] | ReadError
 
+    def briefly(self) -> _Reader:
+        return self
+
     def pools(self) -> tuple[Pool, ...]:
         return tuple(self.node_pools)
 

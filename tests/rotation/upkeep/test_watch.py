@@ -11,7 +11,7 @@ from hooks.rotation.context import View
 from hooks.rotation.health.versions import version_hashes
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, VerificationRecord, Watch, Workload
@@ -128,3 +128,28 @@ def test_a_replica_that_hung_before_the_rotations_need_not_recover_for_the_halt_
     halt = reviewed(reader, Watch((rotation("1"), rotation("2"))), step=Step.START).halt
     assert halt is not None
     assert [each.ready for each in halt.move.workloads] == [11]
+
+
+SOAKING = replace(DEFAULT_POLICY, drift_soak=timedelta(hours=20))
+
+
+def reviewed_by_day(reader: Reader, policy: Policy = SOAKING) -> WatchReview:
+    """Review an idle NodePool in which no node is left to replace."""
+    obs = view_of(reader, *NEW_NODES).obs
+    view = View(replace(obs, pool=replace(obs.pool, watch=Watch((rotation(),)))), reader)
+    return review_watch(view, policy, Decision(Step.IDLE, Reason.OUTSIDE_WINDOW), Review(), ())
+
+
+def test_one_workload_halts_a_soak_if_it_works_on_an_old_node() -> None:
+    reader = reader_of(stuck("db-0"), pod("db-1"), wanted={"db": 2})
+    halt = reviewed_by_day(reader).halt
+    assert halt is not None
+    assert halt.during_soak
+    alone = reviewed_by_day(reader_of(stuck("db-0"), wanted={"db": 1}))
+    assert (alone.halt, len(alone.watch.rotations)) == (None, 1)
+
+
+@pytest.mark.parametrize("soak", [None, MINUTE])
+def test_nothing_is_read_by_day_without_a_soak_or_after_it(soak: timedelta | None) -> None:
+    policy = replace(SOAKING, drift_soak=soak)
+    assert reviewed_by_day(reader_of(error=ReadError()), policy) == WatchReview(Watch())
