@@ -110,13 +110,24 @@ _BLOCKED: Final = DriftBudgets((_Budget(0, is_percentage=False),))
 
 def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
     """Return the budgets that apply to drift. None stands for Karpenter's defaults."""
+    return _budgets_for(disruption, DRIFTED)
+
+
+def pauses_consolidation(disruption: Disruption | None, start: datetime, end: datetime) -> bool:
+    """Return whether Karpenter drains no underutilized node between the two times."""
+    if disruption is not None and not disruption.consolidates:
+        return True
+    return _budgets_for(disruption, _UNDERUTILIZED).pause_end(start) >= end
+
+
+def _budgets_for(disruption: Disruption | None, reason: str) -> DriftBudgets:
     budgets = []
     for number, written in enumerate((disruption or parse_disruption(None)).budgets):
         budget = _parse_budget(written)
         if isinstance(budget, str):
             problem = f"spec.disruption.budgets[{number}] {budget}"
             return _BLOCKED._replace(problem=problem)
-        if _applies(written, DRIFTED):
+        if _applies(written, reason):
             budgets.append(budget)
     pauses = tuple(e for e in budgets if e.schedule and e.schedule.is_weekly and not e.amount)
     return _BLOCKED if _leave_no_gap(pauses) else DriftBudgets(tuple(budgets))

@@ -18,6 +18,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.urgent import UrgentRequest
 from hooks.rotation.policy.due import is_requested
 
 _IMAGE_DRIFT: Final = r"AMI|Image|NodeClass|K8sVersion|^(Drifted)?$"
@@ -62,17 +63,42 @@ class Request:
     """The NodeClaims that get the ``due`` annotation."""
     warnings: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
+    urgent: Mapping[str, UrgentRequest] = field(default_factory=dict)
+    """With ``--now``, the nodes that need no maintenance window, by NodePool name."""
 
     @property
     def pools(self) -> list[str]:
         """The names of the NodePools that the request affects."""
         return sorted({*self.cutoffs, *(claim.pool for claim in self.claims)})
 
+    @property
+    def now_until(self) -> datetime | None:
+        """When the window of ``--now`` ends, or None if the request has none."""
+        return max((each.until for each in self.urgent.values()), default=None)
+
     def cutoff_of(self, pool: Pool) -> datetime:
         """Return the NodePool's new ``due-before`` time, which never shrinks an earlier request."""
         earlier = pool.due_before
         cutoff = self.cutoffs[pool.name]
         return max(earlier, cutoff) if isinstance(earlier, datetime) else cutoff
+
+    def with_now(self, since: datetime, until: datetime) -> Request:
+        """Return the request with a window of its own between the two times."""
+        claims = defaultdict(set)
+        for claim in self.claims:
+            if not claim.deleting:
+                claims[claim.pool].add(claim.name)
+        urgent = {pool: UrgentRequest(since, until, frozenset(claims[pool])) for pool in claims}
+        return replace(self, urgent=urgent)
+
+    def urgent_of(self, pool: Pool, existing: Iterable[str]) -> UrgentRequest:
+        """Return the NodePool's new ``rotate-now``, with the ``existing`` NodeClaims of an open request."""
+        request = self.urgent[pool.name]
+        earlier = pool.urgent
+        if earlier is None or not earlier.is_open(request.since):
+            return request
+        claims = request.claims | earlier.claims.intersection(existing)
+        return UrgentRequest(request.since, max(request.until, earlier.until), claims)
 
     def applied_to(self, fleet: Fleet) -> Fleet:
         """Return the cluster's objects with the annotations of this request."""
@@ -81,6 +107,8 @@ class Request:
             name: replace(pool, due_before=self.cutoff_of(pool)) if name in self.cutoffs else pool
             for name, pool in fleet.node_pools.items()
         }
+        for name in self.urgent.keys() & pools.keys():
+            pools[name] = replace(pools[name], rotate_now=self.urgent_of(pools[name], fleet.claims))
         claims = {
             name: replace(claim, due_requested=True) if (name, claim.uid) in marked else claim
             for name, claim in fleet.claims.items()

@@ -81,6 +81,8 @@ class RequestProgress:
     """The number of nodes that are too new for ``created_before``, such as the finished replacements."""
     is_stalled: bool
     """Whether the NodePool waits for something whose end the simulation does not know."""
+    now_until: datetime | None = None
+    """Until when ``rotate --now`` lets nodes be rotated outside the maintenance windows."""
 
 
 def progress_of(
@@ -98,7 +100,7 @@ def progress_of(
     left = outcomes_of(fleet, claims, lives, obs.now, Assumptions())
     is_stalled &= any(not each.blocker for each in left)
     newer = 0 if cutoff is None else len(obs.claims) - len(claims)
-    return RequestProgress(cutoff, left, started, newer, is_stalled)
+    return RequestProgress(cutoff, left, started, newer, is_stalled, pool.urgent_until(obs.now))
 
 
 def _lacks_claims(fleet: Fleet, pool: Pool) -> bool:

@@ -96,7 +96,7 @@ def describe_broken(broken: Broken) -> str:
 
 def describe_trial(halt: FailedRotations) -> str:
     """Return sentences about the one rotation that a halt allows, or "" if it allows none."""
-    when = "The trial starts in a maintenance window."
+    when = "The trial starts in a maintenance window, or with `rotate --now`."
     if halt.trial_is_harmless:
         when = "The node runs no Ready workload Pod, so the trial needs no window."
     return halt.trial and (

@@ -2,17 +2,18 @@
 
 The command only writes the ``due-before`` annotation on NodePools and the ``due`` annotation on
 NodeClaims. The rotations still wait for a maintenance window, must pass the usual safety checks, and run in
-the usual order.
+the usual order. With ``--now``, the NodePool annotation ``rotate-now`` opens a window for these nodes.
 """
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, datetime, timedelta, tzinfo
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import click
 
@@ -26,6 +27,7 @@ from forecast.model.request import (
 )
 from forecast.model.request_estimate import RequestEstimate, affected_states, estimate_request
 from forecast.model.simulated_node import Assumptions
+from forecast.model.urgent_request import UrgentAdvice, advice_on
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.errors import ClusterError, NotFound, Refused
@@ -33,18 +35,25 @@ from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.urgent import MAX_DURATION
 from hooks.rotation.policy.zones import load_zone
-from noderotation.console import InputError, print_result, print_text
+from hooks.rotation.state.records import to_annotation
+from noderotation.console import InputError, print_result, print_text, printable
 from noderotation.flags.pool_choice import change_pools, pool_choice_flags, require_pool_choice
 from noderotation.flags.request import deadline_flag, parse_created_before, parse_deadline
 from noderotation.flags.shared import cluster_flags, grouped
-from noderotation.flags.values import zone_flag
+from noderotation.flags.values import duration_flag, zone_flag
 from noderotation.inputs.access import Access
 from noderotation.inputs.claim_names import claim_name_of
 from noderotation.inputs.cluster_reading import OnDemandReader, read_all_pools
 from noderotation.inputs.listing import REQUIRED_KINDS, Listing
 from noderotation.output import rollout, rollout_json
+
+_DEFAULT_DURATION: Final = timedelta(hours=8)
+_MAX_URGENT_NODES: Final = 1000
+"""The names of more NodeClaims would take too much of the space for a NodePool's annotations."""
 
 
 class _Wish(NamedTuple):
@@ -53,6 +62,21 @@ class _Wish(NamedTuple):
     selectors: Selectors
     by: datetime | None
     zone: tzinfo
+
+
+class _Now(NamedTuple):
+    """How long the nodes need no maintenance window, and whether to ask for confirmation."""
+
+    span: timedelta
+    asks: bool
+
+
+def _parse_now(*, at_once: bool, span: timedelta | None, yes: bool) -> _Now | None:
+    if at_once:
+        return _Now(span or _DEFAULT_DURATION, asks=not yes)
+    if span is not None or yes:
+        raise click.UsageError(f"{'--yes' if yes else '--for'} applies only to --now.")
+    return None
 
 
 def _parse_wish(
@@ -75,7 +99,9 @@ def _parse_wish(
     now, zone = datetime.now(UTC), load_zone(timezone)
     before = parse_created_before(created_before, now, zone)
     return _Wish(
-        Selectors(pool, claim, images, drifted, before), parse_deadline(by, now, zone), zone
+        Selectors(pool, claim, images, drifted, before),
+        parse_deadline(by, now, zone),
+        zone,
     )
 
 
@@ -96,6 +122,20 @@ def _parse_wish(
     " means 00:00.",
 )
 @click.option("--claim", "--node", metavar="NAME", help="Select only this NodeClaim or Node.")
+@click.option(
+    "--now",
+    "at_once",
+    is_flag=True,
+    help="Rotate these nodes at once, ignoring the maintenance windows and drift.soak.",
+)
+@duration_flag(
+    "--for",
+    "span",
+    least=timedelta(minutes=1),
+    most=MAX_DURATION,
+    help="How long --now applies. The default is 8h.",
+)
+@click.option("--yes", is_flag=True, help="With --now, do not ask for confirmation.")
 @deadline_flag
 @zone_flag(
     default="UTC", show_default=True, help="The time zone in which times are read and shown."
@@ -109,9 +149,11 @@ def _parse_wish(
 @click.option("--all", "complete", is_flag=True, help="Print everything, instead of one screen.")
 @cluster_flags
 @grouped("wish", _parse_wish)
+@grouped("now", _parse_now)
 def command(
     *,
     wish: _Wish,
+    now: _Now | None,
     dry_run: bool,
     cancel: bool,
     complete: bool,
@@ -124,10 +166,14 @@ def command(
     (POOL) or give --all-pools, and select nodes with --image, --drifted or --created-before. A node must
     match all of these flags that you give. Nodes that are created later are never selected.
 
-    The rotations still wait for a maintenance window, and still respect PodDisruptionBudgets.
+    The rotations still respect PodDisruptionBudgets, pauses and all safety checks. They also wait for a
+    maintenance window, unless you add --now for a rollback or an urgent patch.
     """
     selectors, by, zone = wish
     _check_combination(selectors, cancel=cancel, has_deadline=by is not None)
+    asks = now is not None and now.asks and not dry_run
+    if now is not None:
+        _check_now(cancel=cancel, asks=asks)
     with access.connect() as cluster:
         if selectors.claim is not None:
             selectors = replace(selectors, claim=claim_name_of(cluster, selectors.claim))
@@ -141,25 +187,96 @@ def command(
             selectors = replace(
                 selectors, created_before=min(selectors.created_before, server_time)
             )
-        if not dry_run:
-            for line in rollout.warning_lines(request):
-                print_text(line, err=output == "json")
-            _save(cluster, request, selectors.created_before or server_time)
-        notes, estimate, failure = list(request.notes), RequestEstimate(), ""
-        try:
-            estimate = _estimate(cluster, request, by, notes)
-        except (ClusterError, InputError) as error:
-            if dry_run:
-                raise
-            # The annotations are already written, so the command must not fail.
-            failure = (
-                "The request is saved, but the command could not check whether anything will delay"
-                f" the rotation: {error}"
+        if now is not None:
+            request = _with_now(request, server_time, now.span)
+        save = partial(_save, cluster, request, selectors.created_before or server_time, fleet)
+        # A request with --now is saved only after the user has seen what it will do.
+        is_preview = dry_run or bool(request.urgent)
+        if not is_preview:
+            _print_warnings(request, err=output == "json")
+            save()
+        answer = rollout.Answer(selectors, request, RequestEstimate(), zone, is_preview)
+        answer = _with_estimate(cluster, answer, by, must_succeed=dry_run)
+        text = rollout.as_text(answer, complete=complete)
+        if is_preview and not dry_run:
+            _confirm(text, asks=asks, err=output == "json")
+            save()
+            answer = answer._replace(is_preview=False)
+            text = (
+                f"{rollout.confirmation(answer)} Run `noderotation status` to follow the rotations."
             )
-    answer = rollout.Answer(selectors, request, estimate, zone, dry_run, notes, failure)
-    print_result(output, rollout_json.as_json(answer), rollout.as_text(answer, complete=complete))
-    if dry_run and by and estimate.late:
+    print_result(output, rollout_json.as_json(answer), text)
+    _print_commands(() if output == "json" else answer.commands)
+    if dry_run and by and answer.estimate.late:
         raise click.exceptions.Exit(1)
+
+
+def _check_now(*, cancel: bool, asks: bool) -> None:
+    if cancel:
+        raise click.UsageError("--cancel also withdraws a request made with --now. Remove --now.")
+    if asks and not _has_terminal():
+        raise click.UsageError(
+            "--now asks for confirmation, but there is no terminal. Add --dry-run to see what it would"
+            " do, or --yes to go ahead."
+        )
+
+
+def _has_terminal() -> bool:
+    return sys.stdin is not None and sys.stdin.isatty()
+
+
+def _with_now(request: Request, now: datetime, span: timedelta) -> Request:
+    since = now.replace(microsecond=0)
+    request = request.with_now(since, since + span)
+    for pool, urgent in request.urgent.items():
+        if len(urgent.claims) > _MAX_URGENT_NODES:
+            raise click.ClickException(
+                f"The request covers {len(urgent.claims):,} nodes of NodePool {pool}, but --now takes at"
+                f" most {_MAX_URGENT_NODES:,}. Select fewer nodes with --created-before."
+            )
+    return request
+
+
+def _print_warnings(request: Request, *, err: bool) -> None:
+    for line in rollout.warning_lines(request):
+        print_text(line, err=err)
+
+
+def _confirm(preview: str, *, asks: bool, err: bool) -> None:
+    print_text(preview, err=err)
+    if asks and not click.confirm("Rotate these nodes now?", err=True):
+        raise click.ClickException("Nothing was requested.")
+
+
+def _print_commands(commands: Sequence[str]) -> None:
+    if commands:
+        print_text(
+            "Some Pods on these nodes are not Ready, and their PodDisruptionBudgets refuse the eviction."
+            " They block each drain until you delete them:"
+        )
+    for each in commands:
+        # A wrapped command could not be pasted.
+        click.echo(f"  {printable(each)}")
+
+
+def _with_estimate(
+    cluster: AdminClient, answer: rollout.Answer, by: datetime | None, *, must_succeed: bool
+) -> rollout.Answer:
+    request = answer.request
+    notes = list(request.notes)
+    try:
+        estimate, advice = _estimate(cluster, request, by, notes)
+    except (ClusterError, InputError) as error:
+        if must_succeed:
+            raise
+        # A request needs no permission for the objects that the estimate reads.
+        subject = "The command" if answer.is_preview else "The request is saved, but the command"
+        failure = f"{subject} could not check whether anything will delay the rotation: {error}"
+        return answer._replace(notes=notes, failure=failure)
+    request = replace(request, warnings=(*request.warnings, *advice.warnings))
+    return answer._replace(
+        request=request, estimate=estimate, notes=notes, commands=advice.commands
+    )
 
 
 def _check_combination(selectors: Selectors, *, cancel: bool, has_deadline: bool) -> None:
@@ -211,16 +328,22 @@ def _request_of(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
         raise click.ClickException(str(error)) from None
 
 
-def _save(cluster: AdminClient, request: Request, created_before: datetime) -> None:
+def _save(cluster: AdminClient, request: Request, created_before: datetime, fleet: Fleet) -> None:
     def with_cutoff(current: Json) -> dict[str, str]:
         pool = parse_named(parse_nodepool, "NodePool", current)
         return {names.DUE_BEFORE: format_timestamp(request.cutoff_of(pool))}
+
+    def with_urgent(current: Json) -> dict[str, str]:
+        pool = parse_named(parse_nodepool, "NodePool", current)
+        return {names.ROTATE_NOW: to_annotation(request.urgent_of(pool, fleet.claims))}
 
     def save_pool(name: str) -> None:
         if name in request.cutoffs:
             cluster.annotate_nodepool(name, with_cutoff)
         unmarked = (c for c in request.marked if c.pool == name and not c.due_requested)
         _set_due(cluster, unmarked, names.TRUE)
+        if name in request.urgent:
+            cluster.annotate_nodepool(name, with_urgent)
 
     try:
         change_pools(request.pools, save_pool)
@@ -259,7 +382,7 @@ def _cancel(cluster: AdminClient, selectors: Selectors, *, dry_run: bool) -> tup
         if selectors.pool is None or dry_run:
             raise
         # The request for a whole NodePool needs no permission for NodeClaims.
-        cluster.annotate_nodepool(selectors.pool, lambda _: {names.DUE_BEFORE: None})
+        cluster.annotate_nodepool(selectors.pool, _without_requests)
         note = f"Requests made with --image, --drifted or --claim may remain, because {error}"
         text = f"NodePool {selectors.pool} no longer has a --created-before request. {note}"
         return result | {"notes": [note]}, text
@@ -268,28 +391,43 @@ def _cancel(cluster: AdminClient, selectors: Selectors, *, dry_run: bool) -> tup
         result |= {} if selectors.pool else {"nodePools": pools}
         return result, rollout.cancellation(selectors, pools, claims, dry_run=dry_run)
     claim = fleet.claims[selectors.claim]
+    pool = Pool(claim.pool)
     with suppress(ClusterError):
         pool = parse_named(parse_nodepool, "NodePool", cluster.read_nodepool(claim.pool))
-        if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
-            return result | {"dueWithNodePool": True}, (
-                f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
-                f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
-            )
+    if pool.urgent is not None and not dry_run:
+        cluster.annotate_nodepool(pool.name, partial(_without_urgent_claim, claim.name))
+    if isinstance(pool.due_before, datetime) and claim.created < pool.due_before:
+        return result | {"dueWithNodePool": True}, (
+            f"NodeClaim {claim.name} will still be rotated, because a request for its whole NodePool"
+            f" covers it. To cancel that request, run `noderotation rotate {pool.name} --cancel`."
+        )
     return result, rollout.cancellation(selectors, pools, marked, dry_run=dry_run)
+
+
+def _without_requests(_: Json) -> dict[str, None]:
+    return {names.DUE_BEFORE: None, names.ROTATE_NOW: None}
+
+
+def _without_urgent_claim(claim: str, current: Json) -> dict[str, str | None]:
+    urgent = parse_named(parse_nodepool, "NodePool", current).urgent
+    if urgent is None:
+        return {}
+    others = urgent.claims - {claim}
+    return {names.ROTATE_NOW: to_annotation(replace(urgent, claims=others)) if others else None}
 
 
 def _remove_requests(
     cluster: AdminClient, fleet: Fleet, marked: Sequence[Claim], *, dry_run: bool
 ) -> list[str]:
     """Remove the requests from the NodePools and the ``marked`` NodeClaims. Return the affected NodePools."""
-    with_cutoff = {pool.name for pool in fleet.pools() if pool.due_before is not None}
+    annotated = {pool.name for pool in fleet.pools() if pool.due_before or pool.rotate_now}
 
     def cancel_pool(name: str) -> None:
-        if name in with_cutoff:
-            cluster.annotate_nodepool(name, lambda _: {names.DUE_BEFORE: None})
+        if name in annotated:
+            cluster.annotate_nodepool(name, _without_requests)
         _set_due(cluster, (claim for claim in marked if claim.pool == name), None)
 
-    pools = sorted(with_cutoff | {claim.pool for claim in marked})
+    pools = sorted(annotated | {claim.pool for claim in marked})
     if not dry_run:
         change_pools(pools, cancel_pool)
     return pools
@@ -297,12 +435,19 @@ def _remove_requests(
 
 def _estimate(
     cluster: AdminClient, request: Request, by: datetime | None, notes: list[str]
-) -> RequestEstimate:
+) -> tuple[RequestEstimate, UrgentAdvice]:
     now, assumed = datetime.now(UTC).replace(microsecond=0), Assumptions()
     listing = Listing(cluster.connection, notes, {*REQUIRED_KINDS, "Node"})
+    # The cluster's clock can differ from this machine's, and the request counts from the cluster's time.
+    now = next((each.since for each in request.urgent.values()), now)
+
+    def answer(fleet: Fleet) -> tuple[RequestEstimate, UrgentAdvice]:
+        advice = advice_on(fleet, request, now) if request.urgent else UrgentAdvice()
+        return estimate_request(fleet, request, now, assumed, by), advice
+
     if len(request.pools) > 1:
-        return estimate_request(read_all_pools(listing).fleet, request, now, assumed, by)
+        return answer(read_all_pools(listing).fleet)
     reader = OnDemandReader(listing)
     # The initial states need most objects, and are much faster to repeat than the estimate.
     reader.answer(lambda fleet: affected_states(fleet, request, now, assumed))
-    return reader.answer(lambda fleet: estimate_request(fleet, request, now, assumed, by))
+    return reader.answer(answer)

@@ -49,6 +49,8 @@ class Answer(NamedTuple):
     """Why there is no estimate."""
     is_partial: bool = False
     """Whether the input seems to lack objects."""
+    commands: Sequence[str] = ()
+    """The commands that delete the unready Pods whose eviction is refused."""
 
 
 class _Brevity(NamedTuple):
@@ -109,6 +111,7 @@ def _summary(answer: Answer, *, with_context: bool) -> Iterator[str]:
         yield _verdict(answer)
     if with_context or not (by and answer.is_preview):
         yield confirmation(answer)
+    yield now_sentence(answer)
     yield answer.failure
     pools = [pool for pool, texts in estimate.obstacles.items() if NO_POLICY in texts]
     if pools and (with_context or not estimate.changes):
@@ -119,6 +122,17 @@ def _summary(answer: Answer, *, with_context: bool) -> Iterator[str]:
     yield finish_sentence(done, len(outcomes), answer.zone)
     if with_context:
         yield karpenter_sentence(done)
+
+
+def now_sentence(answer: Answer) -> str:
+    """Return what ``--now`` changes, or "" for another request."""
+    until = answer.request.now_until
+    if until is None:
+        return ""
+    return (
+        f"Until {local(until, answer.zone)}, noderotation ignores the maintenance windows and drift.soak"
+        " for this request."
+    )
 
 
 def karpenter_sentence(done: Sequence[Outcome]) -> str:

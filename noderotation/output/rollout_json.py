@@ -35,6 +35,7 @@ def as_json(answer: Answer) -> dict[str, object]:
         "changes": estimate.changes,
         "lateWithChanges": sorted(estimate.still_late),
     }
+    urgent = {"nowUntil": request.now_until, "commands": answer.commands}
     return {
         **subject_json(selectors, [claim.name for claim in request.claims if not claim.deleting]),
         "nodePools": request.pools,
@@ -45,6 +46,7 @@ def as_json(answer: Answer) -> dict[str, object]:
         "unblockedDoneBy": last_end(unblocked(estimate.outcomes)),
         "deadline": deadline,
         "nodes": [_node_json(each, estimate.by) for each in estimate.outcomes],
+        **(urgent if request.urgent else {}),
         **({"notes": answer.notes} if answer.notes else {}),
     }
 
@@ -81,5 +83,6 @@ def progress_json(request: RequestProgress) -> dict[str, object]:
         "inProgress": request.in_progress,
         "blocked": [each.claim.name for each in request.left if each.blocker],
         "newer": request.newer,
+        **({"nowUntil": request.now_until} if request.now_until else {}),
         "unblockedDoneBy": None if request.is_stalled else last_end(unblocked(request.left)),
     }

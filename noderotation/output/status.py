@@ -99,6 +99,12 @@ def _progress_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
     blocked, free = sum(bool(each.blocker) for each in left), unblocked(left)
     nodes = counted(len(left), "node")
     yield f"Requested rotations: {nodes} left ({started} in progress, {blocked} blocked)."
+    urgent = {pool: request.now_until for pool, request in requests.items() if request.now_until}
+    if urgent:
+        yield (
+            f"In {all_named('NodePool', list(urgent))}, the nodes of `rotate --now` need no maintenance"
+            f" window until {local(max(urgent.values()), UTC)}."
+        )
     if stalled := [pool for pool, request in requests.items() if request.is_stalled]:
         yield f"The end is unknown, because no rotation can start in {all_named('NodePool', stalled)}."
         return
