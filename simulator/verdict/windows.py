@@ -6,6 +6,7 @@ the NodePool, and ignores exclusions. On the two nights a year when clocks chang
 
 from __future__ import annotations
 
+import json
 import re
 from datetime import datetime, time, timedelta
 from zoneinfo import ZoneInfo
@@ -42,11 +43,24 @@ def inside_the_windows(case: Case) -> list[str]:
         at = case.clock.of(change)
         if not policies:
             found.append(f"the rotation of {anchor} began although no policy selects the NodePool")
-        elif not any(is_open(policy, at) for policy in policies):
+        elif not any(is_open(policy, at) for policy in policies) and not all(
+            is_requested_now(change.object, claim, at) for _, claim in begun
+        ):
             found.append(
                 f"the rotation of {anchor} began at {at:%a %Y-%m-%d %H:%M:%S} UTC, outside every window"
             )
     return found
+
+
+def is_requested_now(pool: Object, claim: str, at: datetime) -> bool:
+    """Return whether ``noderotation rotate --now`` had opened a window for the NodeClaim."""
+    try:
+        request = json.loads(pool["metadata"]["annotations"]["noderotation.io/rotate-now"])
+        since, until = (datetime.fromisoformat(request[key]) for key in ("since", "until"))
+        is_short = until - since <= timedelta(days=1)
+        return is_short and since - SLACK <= at <= until + SLACK and claim in request["claims"]
+    except (KeyError, TypeError, ValueError):
+        return False
 
 
 def is_open(policy: Object, at: datetime) -> bool:

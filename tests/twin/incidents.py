@@ -109,7 +109,9 @@ def weak_image(app: App, repair: timedelta = 15 * MINUTE) -> None:
         weak = {each["providerID"] for each in states if each.get("imageID") == app.name}
         if weak:
             pin = partial(_set_image, app, old_image)
-            _break_new_nodes(app, READY_AFTER, "never", repair, pin, also=weak)
+            _break_new_nodes(
+                app, READY_AFTER, "never", repair, pin, also=weak, good_image=old_image
+            )
         else:
             app.after(DAY, meet_the_load)
 
@@ -126,17 +128,29 @@ def _roll_out_fault(app: App, key: str, value: str, repair: timedelta) -> None:
 
 
 def _break_new_nodes(
-    app: App, key: str, value: str, repair: timedelta, fix: Action, *, also: Collection[str] = ()
+    app: App,
+    key: str,
+    value: str,
+    repair: timedelta,
+    fix: Action,
+    *,
+    also: Collection[str] = (),
+    good_image: str = "",
 ) -> None:
     """Annotate each new node of the NodePool with a fault, until the administrator has fixed the cause.
 
     ``also`` are the provider IDs of existing nodes that get the fault, and whose Pods fail at once.
+    Nodes with the ``good_image`` never get it.
     """
     good = {claim.get("status", {}).get("providerID") for claim in app.api.find("NodeClaim")}
     good.difference_update(also)
     bad: dict[str, Object] = {}
 
     def spoil(node: Object) -> None:
+        states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
+        good.update(
+            each["providerID"] for each in states if each.get("imageID") == good_image != ""
+        )
         if pool_of(node) == app.pool and node["spec"]["providerID"] not in good:
             app.annotate(node, key, value)
             bad[name_of(node)] = app.api.find_one("Node", name_of(node)) or node

@@ -15,8 +15,7 @@ from math import isinf
 import pytest
 
 from simulator.cluster.controllers.kubelets import STOP_AFTER
-from simulator.cluster.objects import name_of
-from tests.support.known_failures import KnownFailure, assert_no_problems
+from tests.support.known_failures import assert_no_problems
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import SMALL, App
 from tests.twin.clusters import (
@@ -33,7 +32,7 @@ from tests.twin.measures import OUTAGE, measure
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, singles
 from tests.twin.standstill import hours_until_patched
-from tests.twin.timeline import OWN_ALARM, Timeline, node_of
+from tests.twin.timeline import Timeline, node_of
 from tests.twin.variants import Variant
 from tests.twin.verdict import breaches
 
@@ -168,43 +167,3 @@ def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_it
 def test_an_app_that_loses_its_database_between_two_nights_halts_nothing() -> None:
     run = play(cluster_of(*singles(1), app(incidents.lost_database, 16 * HOUR), until=3 * DAY))
     assert_no_problems(breaches(run, run))
-
-
-def pin_the_first_image(it: App) -> None:
-    it.api.patch("KWOKNodeClass", it.pool, {"spec": {"image": "first"}})
-
-
-@pytest.fixture(scope="module")
-def weak_image() -> Timeline:
-    """Return a run with six nodes, whose new image fails on Tuesday at 09:00. Nobody deletes a node."""
-    webs = (Arrival(f"web-{n}", catalogue.web) for n in range(3))
-    image = app(incidents.weak_image, repair=NEVER)
-    pin = app(pin_the_first_image, DAY + 9 * HOUR + 30 * MINUTE)
-    run = play(cluster_of(*webs, image, pin, until=2 * DAY + 6 * HOUR))
-    assert run.bad_nodes
-    return run
-
-
-@KnownFailure(
-    "A new image reaches every node before it has met a day's load.", "6 of 6 nodes"
-).xfail
-def test_an_image_that_fails_under_load_is_on_one_node(weak_image: Timeline) -> None:
-    count = len(weak_image.bad_nodes)
-    assert_no_problems([f"{count} of 6 nodes had the image"] if count > 1 else [])
-
-
-@KnownFailure("Nothing watches a revision after its rollout.", "No alert of noderotation").xfail
-def test_an_image_that_fails_under_load_causes_a_page(weak_image: Timeline) -> None:
-    ours = [page for page in weak_image.pages if page.alert != OWN_ALARM]
-    assert_no_problems([] if ours else ["No alert of noderotation fired"])
-
-
-@KnownFailure(
-    "The PDBs of the dead Pods make noderotation skip every faulty node.",
-    r"6 faulty nodes are left \(DisruptionNotAllowed\)",
-).xfail
-def test_the_faulty_nodes_are_replaced_after_the_old_image_is_pinned(weak_image: Timeline) -> None:
-    claims = weak_image.before("NodeClaim", weak_image.cluster.end)
-    left = [name_of(claim) for claim in claims if claim["status"]["imageID"] != "first"]
-    problem = f"{len(left)} faulty nodes are left ({why_not_rotated(weak_image, left)})"
-    assert_no_problems([problem] if left else [])

@@ -15,6 +15,7 @@ from simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
 from tests.twin.move_rules import (
@@ -272,6 +273,8 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
     cluster = run.cluster
     for drain in (drain for drain in run.drains if drain.rotated):
         started = _start_of(run, drain)
+        if _was_requested_now(run, drain, started):
+            continue
         window = max(each for each in cluster.windows if each.start <= started)
         if started >= window.end and not _is_harmless_trial(run, drain, started):
             yield f"the rotation of {drain} started outside the windows"
@@ -288,6 +291,12 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
             yield f"{drain} was rotated in the window of its creation"
         elif window.start < own and next_one <= own:
             yield f"{drain} was rotated early, although its successor has the same last window"
+
+
+def _was_requested_now(run: Timeline, drain: Drain, started: datetime) -> bool:
+    claim = name_of(drain.claim[0].obj)
+    at_the_start = (change.obj for change in run.pool(drain.pool) if change.at == started)
+    return any(is_requested_now(pool, claim, started) for pool in at_the_start)
 
 
 def _is_harmless_trial(run: Timeline, drain: Drain, started: datetime) -> bool:

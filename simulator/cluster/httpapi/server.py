@@ -8,6 +8,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping
+from dataclasses import replace
+from datetime import UTC
+from email.utils import format_datetime
 from functools import cached_property
 from http import HTTPStatus
 from typing import TYPE_CHECKING, NamedTuple, Self
@@ -117,6 +120,9 @@ class ApiServer:
     def _about_itself(self, request: Request) -> Answer:
         found = self._discovery.find(request.path) if request.method == "GET" else None
         response = found or self._nothing_at(request.path)
+        # `noderotation rotate` takes the cluster's time from this header.
+        date = format_datetime(self._store.now().astimezone(UTC), usegmt=True)
+        response = replace(response, headers={**response.headers, "Date": date})
         self.calls.append(Call(request.method.lower(), request.path, "", int(response.status)))
         return response
 
