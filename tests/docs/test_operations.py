@@ -18,7 +18,7 @@ from tests.forecast.dumps import EXAMPLE, dump, pool
 from tests.forecast.served import invoke_on, serving
 
 PAGE = (ROOT / "docs" / "operations.md").read_text()
-PAUSE, CANCEL, PLAN = re.findall(r"```sh\nnoderotation (.*)\n```", PAGE)
+PAUSE, CANCEL, PLAN, _ = re.findall(r"```sh\nnoderotation (.*)\n```", PAGE)
 CLUSTER = Source((str(EXAMPLE),))
 
 
