@@ -17,6 +17,7 @@ from typing_extensions import override
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
+from hooks.rotation.checks.drift_soak import rollout_blocker
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.health.moved_pods import FailingPod
@@ -95,6 +96,13 @@ class PoolSituation:
         self.still_drains = still_drains
         self.rotated_claim = self.lane.anchor
         """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
+
+    @property
+    def is_urgent(self) -> bool:
+        """Whether ``rotate --now`` applies to the lane's NodeClaim or, in a free lane, to any NodeClaim."""
+        if self.rotated_claim:
+            return self.pool.is_urgent(self.rotated_claim, self.now)
+        return self.pool.urgent_until(self.now) is not None
 
     @lazy
     def timetable(self) -> Timetable:
@@ -205,6 +213,12 @@ class Situation(PoolSituation):
     def soon_ahead(self) -> frozenset[str]:
         """The names of the NodeClaims that will be rotated early within a day, or by the next window."""
         return self.ahead.starting_by(add_clamped(self.now, max(DAY, self.schedule.period)))
+
+    @lazy
+    def soak_blocker(self) -> StartBlocker | None:
+        """Why ``drift.soak`` lets no further node be rotated for its drift, or None."""
+        soak = self.policy.drift_soak
+        return None if soak is None else rollout_blocker(self.obs, soak)
 
     @lazy
     def running(self) -> list[Running]:
