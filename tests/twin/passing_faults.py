@@ -8,7 +8,6 @@ from datetime import timedelta
 from hooks.names import FREEZE
 from simulator.cluster.controllers.images import MISSING_IMAGES, UNREACHABLE_REGISTRIES
 from simulator.cluster.controllers.kubelets import READY_AFTER
-from simulator.cluster.objects import name_of
 from tests.scenarios.policies import stamp
 from tests.twin.apps import REGISTRY, Action, App, annotated, image_of
 
@@ -36,12 +35,7 @@ def broken_dependency(app: App, lasts: timedelta) -> None:
 
 def closed_budget(app: App, lasts: timedelta) -> None:
     app.budget(maxUnavailable=0)
-
-    def remove() -> None:
-        for budget in app.api.find("PodDisruptionBudget", app.name):
-            app.api.delete("PodDisruptionBudget", name_of(budget), app.name)
-
-    app.after(lasts, remove)
+    app.after(lasts, lambda: app.api.delete("PodDisruptionBudget", app.name, app.name))
 
 
 def pause(app: App, lasts: timedelta) -> None:
@@ -75,7 +69,7 @@ def _set_image(app: App, image: str) -> None:
     app.api.patch("KWOKNodeClass", app.pool, {"spec": {"image": image}})
 
 
-FAULTS: tuple[Callable[[App, timedelta], None], ...] = (
+FAULTS: tuple[Callable[..., None], ...] = (
     registry_outage,
     deleted_tag,
     broken_dependency,
