@@ -106,6 +106,11 @@ class View:
         return current if self.lane.anchor_uid or current.pool == self.pool.name else None
 
     @lazy
+    def failures_reader(self) -> Reader:
+        """A reader with a short timeout, which the upkeep and the gauges share for the failed workloads."""
+        return self.reader.briefly()
+
+    @lazy
     def pause_reason(self) -> Reason | None:
         """Whether the user's freeze or a hold pauses the NodePool's rotations, or None if neither does."""
         return self.pool.pause_reason(self.now)
@@ -259,6 +264,17 @@ class GovernedRotation(Rotation):
         super().__init__(view, claim)
         self.governed = governed
         self.policy = governed.policy
+
+    @property
+    def awaits_prometheus(self) -> bool:
+        """Whether the only pause is a hold query that has not been failing for long.
+
+        Prometheus may be among the Pods that are moved, so it gets as long to come back as they do.
+        """
+        hold = self.pool.hold
+        if hold is None or not hold.error or self.pool.is_frozen(self.now):
+            return False
+        return abs(self.now - hold.since) < self.policy.safety.recovery_timeout
 
     @lazy
     def planning(self) -> Situation:

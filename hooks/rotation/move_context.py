@@ -163,7 +163,8 @@ class MovingRotation(GovernedRotation):
         """Whether this round is complete, and the Pods that it has left need another successor."""
         # A Pod that has been refused on the node's last chance would be in every further round.
         is_done = all(each.is_done for each in self.workloads)
-        return self.move.has_next_round and is_done and self.is_complete
+        is_due = self.move.has_next_round and is_done and self.is_complete
+        return is_due and not self.view.is_paused
 
     @lazy
     def last_objection(self) -> Objection | None:
@@ -260,7 +261,7 @@ class MovingRotation(GovernedRotation):
         """Return the reason to stop that has nothing to do with the move's workloads, or None."""
         if self.cancellation is not None:
             return Ending(self.cancellation, self.cancellation.traits.meaning)
-        if self.pool.hold is not None:
+        if self.pool.hold is not None and not self.awaits_prometheus:
             return Ending(Reason.ON_HOLD, self.pool.hold.cause)
         lost = self._lost_successor
         return None if lost is None else Ending(lost, lost.traits.meaning)

@@ -29,13 +29,24 @@ def night_with_alert(
     lasts: timedelta = 9 * DAY,
     actions: Mapping[timedelta, Callable[[TwoServers], object]] | None = None,
 ) -> Night:
+    def answer(at: timedelta) -> Mapping[str, object]:
+        result = [{"metric": {"alertname": "ShopDown"}}] * (start <= at < start + lasts)
+        return {"status": "success", "data": {"resultType": "vector", "result": result}}
+
+    return night_with_answers(cluster, folder, answer, actions)
+
+
+def night_with_answers(
+    cluster: Cluster,
+    folder: Path,
+    answer: Callable[[timedelta], Mapping[str, object]],
+    actions: Mapping[timedelta, Callable[[TwoServers], object]] | None = None,
+) -> Night:
+    """Play a night in which ``answer`` gives Prometheus's response at each time after Monday's midnight."""
     stages: list[TwoServers] = []
 
     def respond() -> bytes:
-        is_firing = start <= stages[0].now() - MONDAY < start + lasts
-        result = [{"metric": {"alertname": "ShopDown"}}] * is_firing
-        data = {"resultType": "vector", "result": result}
-        return json.dumps({"status": "success", "data": data}).encode()
+        return json.dumps(answer(stages[0].now() - MONDAY)).encode()
 
     with Loopback(respond) as prometheus:
         actions = {MINUTE: stages.append, **(actions or {})}

@@ -16,6 +16,8 @@ import pytest
 from structlog.testing import capture_logs
 
 from hooks import names
+from hooks.prometheus import Prometheus
+from hooks.rotation.model.holds import QueryResult
 from hooks.rotation.move_context import MovingRotation
 from hooks.rotation.steps import way_back
 from tests.rotation.test_crash_points import EVERY
@@ -37,13 +39,20 @@ def change_strategy(move: JudgedMove) -> None:
 STOPS: dict[str, Callable[[JudgedMove], None]] = {
     "freeze": lambda move: freeze(move.run),
     "abort": lambda move: abort(move.run),
-    # The hook server has no Prometheus, so the query fails without a connection. That is a hold too.
     "hold": lambda move: move.amend_safety(HOLD_WHILE),
     "strategy": change_strategy,
     "no policy": lambda move: delete_policy(move.run),
 }
 every_stop = pytest.mark.parametrize("stop", STOPS)
 every_course = pytest.mark.parametrize("course", COURSES)
+
+
+@pytest.fixture(autouse=True)
+def results(monkeypatch: pytest.MonkeyPatch) -> list[QueryResult]:
+    """Return the results that Prometheus gives for the query of a hold."""
+    found = [QueryResult("up{}")]
+    monkeypatch.setattr(Prometheus, "run", lambda *_: found)
+    return found
 
 
 def places(move: JudgedMove) -> tuple[tuple[str | None, bool], ...]:
@@ -89,6 +98,15 @@ def test_a_move_that_nothing_stops_takes_its_course(course: str, returned: list[
 @every_course
 def test_a_stop_before_any_sync_keeps_the_way_back(course: str, stop: str) -> None:
     stop_before_each_sync(course, stop)
+
+
+@pytest.mark.slow_except("a healthy move")
+@every_course
+def test_a_failing_query_before_any_sync_evicts_nothing_and_stops_the_move_in_the_end(
+    course: str, results: list[QueryResult]
+) -> None:
+    results[:] = [QueryResult(error="timeout")]
+    stop_before_each_sync(course, "hold")
 
 
 @pytest.mark.slow_except("a healthy move-freeze")

@@ -143,7 +143,7 @@ def test_a_hold_lets_a_node_expire_and_the_team_hears_why(
     assert record["spec"]["blockedBy"]["reason"] == "OnHold"
     assert ALERT in record["spec"]["blockedBy"]["message"]
     (inventory,) = played.before("NodeInventory", cluster.end)
-    assert [ALERT in each["message"] for each in inventory["spec"]["incidents"]] == [True, True]
+    assert [ALERT in each["message"] for each in inventory["spec"]["incidents"]] == [True]
 
 
 def test_a_pod_whose_failure_causes_the_alert_is_still_sent_back(

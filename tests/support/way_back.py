@@ -23,7 +23,9 @@ def must_stop(pool: Json, policy: Json | None) -> bool:
     if policy is None or policy["spec"].get("strategy") != "MoveFirst":
         return True
     notes = pool["metadata"].get("annotations", {})
-    return names.FREEZE in notes or names.HOLD in notes or notes.get(names.ABORT) == "old"
+    # A query that has failed only pauses the move at first.
+    has_incident = '"series"' in notes.get(names.HOLD, "")
+    return names.FREEZE in notes or has_incident or notes.get(names.ABORT) == "old"
 
 
 def is_healthy_or_back(pod: Json, now: str, soak: timedelta) -> bool:

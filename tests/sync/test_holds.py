@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import json
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -15,7 +16,7 @@ from hooks import names
 from hooks.prometheus import Prometheus
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.holds import Hold, HoldQuery, QueryResult
-from hooks.rotation.model.writes import DeleteRotatedClaim, EvictPods
+from hooks.rotation.model.writes import DeleteRotatedClaim, DeregisterNode, EvictPods
 from hooks.rotation.state.records import to_annotation
 from tests.support.calls import Watched, hook_of, live_of
 from tests.support.fixtures import NODEPOOL, Fixture, every, load
@@ -113,6 +114,33 @@ def test_a_hold_stops_all_but_a_return_and_stays_while_its_query_holds(
         assert names.HOLD not in response.get("annotations", {})
 
 
+@pytest.mark.parametrize(
+    "name", [name for name in USABLE if re.search("move|round|deregist", name)]
+)
+def test_a_query_that_has_just_failed_advances_nothing_and_gives_nothing_up(
+    name: str, queries: Queries
+) -> None:
+    fixture = load(NODEPOOL, name)
+    _, usual = sync(fixture)
+    queries.result = QueryResult(error="timeout")
+    _, decisions = sync(with_queries(fixture, stored_hold(fixture, 5, queries.result)))
+    assert advances(fixture, decisions) == []
+    assert Step.NEXT_ROUND not in [each.step for each in decisions]
+    assert returned_pods(decisions) == returned_pods(usual)
+    assert given_up(decisions) <= given_up(usual)
+
+
+def given_up(decisions: Sequence[Decision]) -> set[str]:
+    """Return whether the decisions stop a move, or put the old Node back into its load balancers."""
+    found = set()
+    for each in decisions:
+        if each.step is Step.STOP_MOVE or (each.move is not None and each.move.stopped):
+            found.add("the move")
+        if any(isinstance(w, DeregisterNode) and w.at is None for w in each.writes):
+            found.add("the deregistration")
+    return found
+
+
 def stored_hold(fixture: Fixture, age: int = 0, result: QueryResult = FIRING) -> str:
     at = datetime.fromisoformat(fixture.now).replace(microsecond=0) - timedelta(seconds=age)
     return to_annotation(Hold("second", at, at, result.series, result.error))
@@ -139,33 +167,67 @@ def test_a_result_that_keeps_changing_is_written_once_a_minute(queries: Queries)
     assert update == old | {"at": DUE.now, "series": 'up{zone="c"}'}
 
 
-def test_a_failure_after_a_series_is_a_new_hold(queries: Queries) -> None:
+def test_a_failure_after_a_series_is_the_same_hold(queries: Queries) -> None:
     queries.result = QueryResult(error="timeout")
+    since = json.loads(stored_hold(DUE, 60))["since"]
     update = change_of(with_queries(DUE, stored_hold(DUE, 60)))
-    assert update == json.loads(stored_hold(DUE, 0, queries.result))
+    assert update == json.loads(stored_hold(DUE, 0, queries.result)) | {"since": since}
+
+
+def test_a_failed_query_hides_no_incident(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Prometheus, "run", lambda *_: [QueryResult(error="timeout"), FIRING])
+    assert change_of(with_queries(DUE)) == json.loads(stored_hold(DUE))
 
 
 def window_until(end: str) -> list[Json]:
     return [{"timezone": "UTC", "days": ["Sun", "Wed"], "start": "15:00", "end": end}]
 
 
+NOTHING_COULD_START = [
+    {"maintenanceWindows": window_until("19:00")},
+    {"suspend": True},
+    {"ageThreshold": "330h"},
+]
+
+
+@pytest.mark.parametrize("spec", NOTHING_COULD_START)
+def test_no_query_runs_while_nothing_could_start(spec: Json, queries: Queries) -> None:
+    queries.result = FIRING
+    assert change_of(with_queries(DUE, **spec)) == "unchanged"
+    assert queries.runs == []
+
+
+@pytest.mark.parametrize("spec", NOTHING_COULD_START)
+def test_a_hold_stays_until_its_query_is_empty(spec: Json, queries: Queries) -> None:
+    held = with_queries(DUE, stored_hold(DUE), **spec)
+    assert change_of(held) is None
+    queries.result = FIRING
+    assert change_of(held) == "unchanged"
+
+
+@pytest.mark.parametrize("spec", [{"safety": {}}, {"strategy": "invalid"}])
+def test_a_hold_ends_with_its_policy(spec: Json, queries: Queries) -> None:
+    queries.result = FIRING
+    assert change_of(with_queries(DUE, stored_hold(DUE), **spec)) is None
+    assert queries.runs == []
+
+
 @pytest.mark.parametrize(
-    ("spec", "change"),
+    ("end", "minutes", "is_long"),
     [
-        ({"maintenanceWindows": window_until("19:59")}, "unchanged"),
-        ({"maintenanceWindows": window_until("19:58")}, None),
-        ({"suspend": True}, None),
-        ({"ageThreshold": "330h"}, None),
-        ({"safety": {}}, None),
-        ({"strategy": "invalid"}, None),
+        ("19:00", 299, True),
+        ("19:00", 290, False),
+        ("19:00", 30, False),
+        ("21:00", 299, False),
+        ("21:00", 24 * 60, True),
     ],
 )
-def test_no_query_runs_while_nothing_could_start(
-    spec: Json, change: object, queries: Queries
+def test_a_hold_is_long_after_a_whole_window_or_a_day(
+    end: str, minutes: int, is_long: bool, queries: Queries
 ) -> None:
     queries.result = FIRING
-    assert change_of(with_queries(DUE, stored_hold(DUE), **spec)) == change
-    assert queries.runs == []
+    held = with_queries(DUE, stored_hold(DUE, 60 * minutes), maintenanceWindows=window_until(end))
+    assert sync(held)[1][-1].figures.long_hold is is_long
 
 
 def test_an_invalid_annotation_is_replaced(queries: Queries) -> None:

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from datetime import timedelta
+from itertools import count
 from pathlib import Path
 
 import pytest
 
-from simulator.cluster.controllers.kubelets import OOM_AFTER
-from tests.notify.alerts import OPENS, cluster_of, night_with_alert
+from hooks.names import HOLD
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from simulator.cluster.objects import annotations_of
+from tests.notify.alerts import OPENS, cluster_of, night_with_alert, night_with_answers
 from tests.twin import catalogue, incidents
-from tests.twin.apps import App
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY
+from tests.twin.apps import SMALL, App
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL
 from tests.twin.measures import ROTATED, measure, outages
 from tests.twin.situations import NEVER, app, singles
 
@@ -57,3 +62,54 @@ def test_recreate_deletes_no_node_until_the_hold_ends(tmp_path: Path) -> None:
     run, _, _ = night_with_alert(cluster, tmp_path, OPENS, 20 * MINUTE)
     (drain,) = (each for each in run.drains if each.rotated)
     assert drain.at >= MONDAY + OPENS + 20 * MINUTE
+
+
+def test_a_hold_stays_between_the_windows_until_its_query_is_empty(tmp_path: Path) -> None:
+    cluster = cluster_of(*singles(1), until=OPENS + 14 * HOUR)
+    scrapes: list[str] = []
+    actions = {OPENS + 9 * HOUR: lambda stage: scrapes.append(stage.replicas[0].scrape())}
+    run, _, _ = night_with_alert(cluster, tmp_path, OPENS, 10 * HOUR, actions)
+    pools = (run.pool(POOL).before(MONDAY + OPENS + hours * HOUR) for hours in (9, 13))
+    assert [HOLD in annotations_of(pool or {}) for pool in pools] == [True, False]
+    assert f'noderotation_reason{{nodepool="{POOL}",reason="OnHold"}} 1' in scrapes[0]
+    assert f'noderotation_long_hold{{nodepool="{POOL}"}} 1' in scrapes[0]
+
+
+@pytest.mark.parametrize("gap", ["three minutes", "one query in twenty"])
+def test_a_short_gap_in_the_answers_costs_no_attempt(tmp_path: Path, gap: str) -> None:
+    queries = count(1)
+    failed: list[timedelta] = []
+
+    def answer(at: timedelta) -> Mapping[str, object]:
+        fails = next(queries) % 20 == 0
+        if gap == "three minutes":
+            fails = OPENS + 2 * MINUTE <= at < OPENS + 5 * MINUTE
+        if fails:
+            failed.append(at)
+            return {"status": "error", "error": "unavailable"}
+        return {"status": "success", "data": {"resultType": "vector", "result": []}}
+
+    def slow_database(it: App) -> None:
+        it.deploy(3, it.template(SMALL, {READY_AFTER: "2m"}), "StatefulSet")
+
+    cluster = cluster_of(app(slow_database), until=OPENS + HOUR)
+    run, _, _ = night_with_answers(cluster, tmp_path, answer)
+    (move,) = run.moves
+    assert move.rotated
+    assert any(move.at < MONDAY + at < move.end for at in failed)
+    if gap == "three minutes":
+        assert not [e for e in run.evictions if failed[0] < e.at - MONDAY <= failed[-1]]
+
+
+def test_a_query_that_keeps_failing_delays_no_return(tmp_path: Path) -> None:
+    def answer(at: timedelta) -> Mapping[str, object]:
+        if at >= OPENS + 2 * MINUTE:
+            return {"status": "error", "error": "unavailable"}
+        return {"status": "success", "data": {"resultType": "vector", "result": []}}
+
+    database = app(catalogue.single, kind="StatefulSet")
+    image = app(incidents.bad_image, DAY + 20 * HOUR, repair=NEVER)
+    cluster = cluster_of(database, image, until=OPENS + 40 * MINUTE)
+    run, _, _ = night_with_answers(cluster, tmp_path, answer)
+    ((_, (start, end)),) = outages(run)
+    assert end - start < 17 * MINUTE

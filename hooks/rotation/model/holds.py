@@ -36,6 +36,7 @@ class Hold:
 
     name: str
     since: datetime
+    """Since when one query or another has held without a break."""
     at: datetime
     """When the result was recorded."""
     series: str = ""

@@ -49,7 +49,8 @@ def advance_deregistration(rotation: GovernedRotation) -> tuple[tuple[Write, ...
 def _must_return(rotation: GovernedRotation) -> bool:
     """Return whether a user has stopped the drain, or the load balancers may have no other target."""
     # Other obstacles, such as a preempted placeholder Pod, do not restart the wait.
-    if rotation.view.is_paused or rotation.not_ready_reason is Reason.OPTED_OUT:
+    is_stopped = rotation.view.is_paused and not rotation.awaits_prometheus
+    if is_stopped or rotation.not_ready_reason is Reason.OPTED_OUT:
         return True
     has_successor = rotation.not_up_reason is None
     return not has_successor and is_only_target_in_pool(rotation.reader, rotation.claim)

@@ -110,6 +110,8 @@ def move_pods(rotation: MovingRotation) -> Decision:
     now = rotation.now
     workloads = rotation.workloads
     turns = pace.next_turns(rotation.move, workloads, rotation.patience, now)
+    if rotation.view.is_paused:
+        return _await_prometheus(rotation, turns)
     move = record_after(rotation, turns, rotation.unfinished)
     # A sync that follows a crash finds the same progress, and so repeats the deregistration.
     has_progressed = move != rotation.move and not pace.is_scouting(move, workloads)
@@ -127,6 +129,21 @@ def move_pods(rotation: MovingRotation) -> Decision:
                 rotation.reader, turn, rotation.kept_pods, rotation.patience, now
             )
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
+    return keep_moving(rotation, move, writes)
+
+
+def _await_prometheus(rotation: MovingRotation, turns: Sequence[pace.Turn]) -> Decision:
+    """Evict nothing while a hold query fails, but keep the time for the Pods that are on their way."""
+    # The wait for a refused eviction goes on, or a query that fails now and then would make it endless.
+    begun = [turn for turn in turns if any(each.record.since for each in turn.workloads)]
+    move = record_after(rotation, begun, rotation.unfinished)
+    move = replace(move, awaited="the queries of safety.holdWhile to succeed again")
+    writes = (
+        *store(rotation, move),
+        *protect(rotation, rotation.claim.node_name, cordon=True),
+        *protect_successor(rotation),
+        *return_needed_node(rotation),
+    )
     return keep_moving(rotation, move, writes)
 
 
