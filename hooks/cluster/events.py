@@ -11,7 +11,8 @@ graceful drains, and :mod:`hooks.rotation` decides which rotation Events to emit
 from __future__ import annotations
 
 from collections.abc import Container, Iterable
-from datetime import datetime
+from dataclasses import replace
+from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from hooks import names
@@ -31,6 +32,8 @@ EVENT_RETRY_SYNCS: Final = 10
 """The number of syncs to wait before retrying an Event when the API server was unavailable."""
 MAX_EVENTS_PER_SYNC: Final = 20
 """The maximum number of Events that a sync creates after its writes. The next sync creates the rest."""
+WARNING_INTERVAL: Final = timedelta(hours=20)
+"""The least time between two Warnings with the same topic. Each day's window must get its Warning."""
 
 
 class EventApi(TimedApi, Protocol):
@@ -56,6 +59,8 @@ class EventCache:
         # Some Events increase a Prometheus counter, such as the number of completed rotations.
         # Each Event is counted once, even if creating the Event takes several attempts.
         self._counted: LRUCache[str, str] = LRUCache(EVENT_CACHE_SIZE)
+        # When each object last got a Warning with each topic.
+        self._warned: LRUCache[tuple[str, str], datetime] = LRUCache(EVENT_CACHE_SIZE)
 
     def __contains__(self, name: object) -> bool:
         """Return whether the named Event is known to exist, or was rejected by the API server."""
@@ -89,6 +94,15 @@ class EventCache:
         """Record that creating the named Event failed temporarily, in order to delay its retry."""
         self._remaining_skips.put(name, self._pause)
 
+    def is_repetition(self, event: EmitEvent) -> bool:
+        """Return whether the Event's object has had a Warning with the same topic within a day."""
+        warned = self._warned.get((event.regarding_uid, event.topic))
+        return warned is not None and event.at - warned < WARNING_INTERVAL
+
+    def remember_warning(self, event: EmitEvent) -> None:
+        """Record that the Warning exists, so that further ones with its topic are repetitions."""
+        self._warned.put((event.regarding_uid, event.topic), event.at)
+
     def count(self, name: str) -> bool:
         """Return True the first time that this Event name is passed, and False after that.
 
@@ -114,7 +128,7 @@ class EventRecorder:
 
         Ignore errors from the API server. Raise OutOfTime if the deadline of the sync has passed.
         """
-        self.create(event_body(write))
+        self._record(self._api, write)
 
     def create(self, body: Json) -> None:
         """Create a Kubernetes Event from the manifest ``body``, unless an Event with that name exists.
@@ -135,10 +149,22 @@ class EventRecorder:
         api = self._api.briefly(EVENT_TIMEOUT)
         try:
             for event in due[:MAX_EVENTS_PER_SYNC]:
-                if not self._create(api, event_body(event)):
+                if not self._record(api, event):
                     return
         except OutOfTime:
             return
+
+    def _record(self, api: EventApi, event: EmitEvent) -> bool:
+        """Create the Event, as a Normal one if it repeats a Warning. Return False if the API call fails."""
+        if event.name in self._cache:
+            return True
+        # An Event that notifies the team reports something new.
+        if event.notice is None and self._cache.is_repetition(event):
+            event = replace(event, warning=False)
+        succeeded = self._create(api, event_body(event))
+        if event.warning and event.topic and event.name in self._cache:
+            self._cache.remember_warning(event)
+        return succeeded
 
     def _create(self, api: EventApi, body: Json) -> bool:
         """Create an Event from the manifest ``body``, and return False only if the API call fails.

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import UTC, datetime
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from typing import Self
 
 import pytest
@@ -12,7 +13,7 @@ from typing_extensions import override
 from hooks.cluster import events as module
 from hooks.cluster.errors import ClusterError, OutOfTime, Refused, Unavailable
 from hooks.cluster.events import EventCache, EventRecorder, event_body
-from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.model.writes import EmitEvent, Notice
 from tests.support.live import Client, Json, Live
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
@@ -52,6 +53,33 @@ def test_what_was_announced_costs_no_further_call() -> None:
     again.record_best_effort([event("a"), event("b")])
     again.record(event("a"))
     assert (calls, first.counted, again.counted) == (["a", "b"], {"a", "b"}, set())
+
+
+def test_a_node_gets_one_warning_a_day_for_each_topic(monkeypatch: pytest.MonkeyPatch) -> None:
+    types: list[str] = []
+
+    def create(_api: object, _namespace: str, body: Json) -> bool:
+        types.append(body["type"])
+        return True
+
+    api = Live({}).api
+    monkeypatch.setattr(type(api), "create_event", create)
+    recorder = EventRecorder(api, EventCache())
+    first = replace(event(""), topic="RotationFailed")
+    expected = [
+        (first, "Warning"),
+        (replace(first, at=NOW + timedelta(hours=19)), "Normal"),
+        (replace(first, regarding_uid="other"), "Warning"),
+        (replace(first, topic="PodProtected"), "Warning"),
+        (replace(first, notice=Notice("News", "Act.")), "Warning"),
+        (replace(first, topic=""), "Warning"),
+        (replace(first, topic=""), "Warning"),
+        (replace(first, at=NOW + timedelta(hours=23)), "Warning"),
+    ]
+    for number, (each, _) in enumerate(expected):
+        recorder.record(replace(each, name=str(number)))
+    assert types == [kind for _, kind in expected]
+    assert len(recorder.counted) == len(expected)
 
 
 def test_a_replica_asks_once_and_counts_nothing() -> None:

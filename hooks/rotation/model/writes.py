@@ -257,6 +257,9 @@ class EmitEvent:
     durations: tuple[tuple[str, timedelta], ...] = ()
     # The hook server that creates an Event with a notice also notifies the team.
     notice: Notice | None = None
+    # Why the node waits. Of the Warnings about a node with the same topic, only one a day is created with
+    # the type Warning. The others still have to exist, because the metrics count them.
+    topic: str = ""
 
 
 # An EmitEvent in `Decision.writes` is sent in order with the other writes. An EmitEvent in

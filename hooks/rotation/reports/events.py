@@ -157,7 +157,8 @@ def failed_event(view: View, claim: Claim, retry: int, why: str) -> EmitEvent:
     # metrics still count the failure only once.
     name = event_name(view.pool.uid, claim.uid, "failure", str(retry))
     note = f"Attempt {retry} to rotate NodeClaim {claim.name} failed. {with_period(why)}"
-    return event_about(claim, name, Reason.ROTATION_FAILED, note, view.now, FAILURE)
+    event = event_about(claim, name, Reason.ROTATION_FAILED, note, view.now, FAILURE)
+    return replace(event, topic=Reason.ROTATION_FAILED)
 
 
 # The API server keeps an Event for an hour. A later retry would create the Event a second time.
@@ -278,7 +279,7 @@ def attempt_event(pool: Pool, claim: Claim, reason: str, note: str, now: datetim
     only one Event.
     """
     name = event_name(pool.uid, claim.uid, reason, _timestamp_key(claim.started_at))
-    return event_about(claim, name, reason, note, now)
+    return replace(event_about(claim, name, reason, note, now), topic=reason)
 
 
 def _attempt_events(
@@ -287,7 +288,9 @@ def _attempt_events(
     """Return one Event about the current attempt for each of the messages."""
     events = [attempt_event(pool, claim, reason, note, now) for note in notes]
     return tuple(
-        replace(event, name=event_name(event.name, str(index))) if index else event
+        replace(event, name=event_name(event.name, str(index)), topic=f"{reason}/{index}")
+        if index
+        else event
         for index, event in enumerate(events)
     )
 

@@ -26,7 +26,7 @@ from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.backlog import time_to_delete
 from hooks.rotation.policy.due import is_due, mode_for, order_key
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.reports.events import NOT_COUNTED, event_about, event_name, with_period
+from hooks.rotation.reports.events import event_about, event_name, with_period
 
 LAST_WINDOW: Final = "last-window"
 """The outcome of an Event about a node that has no usable window left."""
@@ -186,5 +186,14 @@ def _event(view: View, then: Situation, claim: Claim, blocker: StartBlocker | No
         f"{format_timestamp(closed)}. {outlook} {_describe(then, blocker)}"
     )
     name = _event_name(claim, closed)
-    outcome = LAST_WINDOW if _has_missed_last_window(then, claim) else NOT_COUNTED
-    return event_about(claim, name, names.WINDOW_MISSED, note, view.now, outcome)
+    if _has_missed_last_window(then, claim):
+        return event_about(claim, name, names.WINDOW_MISSED, note, view.now, LAST_WINDOW)
+    event = event_about(claim, name, names.WINDOW_MISSED, note, view.now)
+    return replace(event, topic=_topic(then, claim, blocker))
+
+
+def _topic(then: Situation, claim: Claim, blocker: StartBlocker | None) -> str:
+    """Return the topic of the Warning that may have reported the node's wait already."""
+    if any(_is_in_window(then, each.at) for each in then.pool.returns.of_claim(claim.name)):
+        return Reason.WAITING_AFTER_RETURN
+    return names.WINDOW_MISSED if blocker is None else blocker.reason

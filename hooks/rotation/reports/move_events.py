@@ -48,7 +48,7 @@ def stops_first_event(rotation: Rotation, workload: Progress) -> EmitEvent:
         f" {workload.to_move[0].key} first, and goes back if the replacement fails."
     )
     event = attempt_event(rotation.pool, rotation.claim, names.POD_STOPS_FIRST, note, rotation.now)
-    return replace(event, name=event_name(event.name, title))
+    return replace(event, name=event_name(event.name, title), topic="")
 
 
 def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
@@ -66,10 +66,11 @@ def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     pool = rotation.pool.name
     notice = Notice(
         f"A move went back in NodePool {pool}",
-        f"Fix what keeps the new Pods from starting. `noderotation status {pool}` shows the next attempt.",
+        "Fix what keeps the new Pods from starting. noderotation tries again by itself, and"
+        f" `noderotation status {pool}` shows when.",
         move.returned,
     )
-    return replace(event, outcome=FAILURE, notice=notice)
+    return replace(event, outcome=FAILURE, notice=notice, topic=Reason.WAITING_AFTER_RETURN)
 
 
 def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:

@@ -222,30 +222,22 @@ def _skipped_node_lines(selection: Selection) -> tuple[LogLine, ...]:
 
 def _skipped_node_events(view: View, selection: Selection) -> tuple[EmitEvent, ...]:
     """Return a warning Event for each NodeClaim that cannot be rotated until the user fixes something."""
-    # Such a NodeClaim will expire unless the user acts. The date in the Event's name makes the Event appear
-    # once a day for each NodeClaim and reason.
-    day = view.now.date().isoformat()
-    skips = tuple(
-        event_about(
-            claim,
-            event_name(claim.uid, blocker.reason, day),
-            blocker.reason,
-            with_period(
-                blocker.detail or f"The node is skipped, because {blocker.reason.traits.meaning}"
-            ),
-            view.now,
-        )
-        for claim, blocker in selection.blocked
-        if blocker.reason.traits.emits(On.SKIPPED_CLAIM)
-    )
-    reason = names.JOB_NOT_FINISHING
-    return skips + tuple(
-        event_about(
-            claim, event_name(claim.uid, reason, day), reason, blocker.endless_wait, view.now
-        )
-        for claim, blocker in selection.blocked
-        if blocker.endless_wait
-    )
+    # Such a NodeClaim will expire unless the user acts.
+    events = []
+    for claim, blocker in selection.blocked:
+        if blocker.reason.traits.emits(On.SKIPPED_CLAIM):
+            why = blocker.detail or f"The node is skipped, because {blocker.reason.traits.meaning}"
+            events.append(_daily_event(view, claim, blocker.reason, with_period(why)))
+    for claim, blocker in selection.blocked:
+        if blocker.endless_wait:
+            events.append(_daily_event(view, claim, names.JOB_NOT_FINISHING, blocker.endless_wait))
+    return tuple(events)
+
+
+def _daily_event(view: View, claim: Claim, reason: str, note: str) -> EmitEvent:
+    # The date in the Event's name makes the Event appear once a day for each NodeClaim and reason.
+    name = event_name(claim.uid, reason, view.now.date().isoformat())
+    return replace(event_about(claim, name, reason, note, view.now), topic=reason)
 
 
 def _overdue_event(view: View, blocker: StartBlocker) -> EmitEvent:
