@@ -120,6 +120,9 @@ def test_how_grave_each_alert_is() -> None:
     assert {name: rule["labels"] for name, rule in ALERTS.items()} == {
         "NodeRotationHalted": {"severity": "critical"},
         "NodeRotationMoveReturned": {"severity": "critical"},
+        "NodeRotationWorkloadDown": {"severity": "critical"},
+        "NodeRotationWorkloadFailed": {"severity": "warning"},
+        "NodeRotationLongHold": {"severity": "warning"},
         "NodeRotationMoveNotPermitted": {"severity": "warning"},
         "NodeRotationNotificationFailed": {"severity": "warning"},
         "NodeRotationDriftLoop": {"severity": "warning"},

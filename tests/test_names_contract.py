@@ -36,7 +36,7 @@ from tests.monitoring_files import (
 )
 from tests.promql import grouped_by, selectors
 from tests.support.event_kinds import EVENT_KINDS
-from tests.telemetry.halts import HALT, RETURN
+from tests.telemetry.halts import HALT, RETURN, TROUBLE
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
@@ -57,7 +57,7 @@ VALUES = {
     "status": {"200"},
     "nodepool": {".*", "api"},
     # tests/monitoring_files.py puts this value into each query of an alert's description.
-    "node": {"api"},
+    "node": {"api", "none"},
     "returned_at": {"api"},
 }
 """The values that a query may match for each label."""
@@ -83,7 +83,9 @@ def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says
     metrics = Metrics()
     metrics.add(RolloutMetrics())
     metrics.add(NotificationMetrics())
-    figures = PoolGauges(period=timedelta(days=1), halt=HALT, returns=(RETURN,), pre_pull=True)
+    figures = PoolGauges(
+        period=timedelta(days=1), halt=HALT, returns=(RETURN,), troubles=(TROUBLE,), pre_pull=True
+    )
     metrics.set_pool_gauges("api", figures, Reason.HALTED)
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
     metrics.observe_hook_call(names.SYNC_NODEPOOL, 200, 0.01, 10)
@@ -188,7 +190,7 @@ def test_an_alert_speaks_of_labels_that_it_has(alert: str) -> None:
     }
     spoken = set(re.findall(r"\$labels\.(\w+)", " ".join(rule["annotations"].values())))
     assert spoken <= kept
-    assert spoken == (kept & {"nodepool", "node", "returned_at"})
+    assert spoken == (kept & {"nodepool", "node", "workload", "workload_namespace"})
 
 
 def test_a_legend_of_the_dashboard_names_labels_that_its_query_keeps() -> None:

@@ -125,6 +125,9 @@ SOAKING_MOVES: Final = _gauge(
 MOVE_NOT_PERMITTED: Final = _gauge(
     "move_not_permitted", "1 while MoveFirst lacks the permission to evict Pods or taint Nodes."
 )
+LONG_HOLD: Final = _gauge(
+    "long_hold", "1 while a hold has lasted for a whole maintenance window, or for a day."
+)
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
@@ -135,7 +138,13 @@ RETURN_INFO: Final = Metric(
     "noderotation_return_info",
     "gauge",
     ("nodepool", "node", "returned_at", "expires_at", "cause"),
-    "1 for each node whose move went back, until the node is deleted or the NodePool is resumed.",
+    "1 for each node whose move went back, until the node is deleted or the cause is gone.",
+)
+FAILED_WORKLOAD: Final = Metric(
+    "noderotation_failed_workload_urgent",
+    "gauge",
+    ("nodepool", "node", "workload_namespace", "workload", "urgency"),
+    "For each workload that has failed in a move or a drain, 1 if it needs a person at once, otherwise 0.",
 )
 REASON: Final = Metric(
     "noderotation_reason",
@@ -269,12 +278,14 @@ POOL_GAUGES: Final = (
     OLDEST_NODE_AGE,
     SOAKING_MOVES,
     MOVE_NOT_PERMITTED,
+    LONG_HOLD,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (
     *POOL_GAUGES,
     HALT_INFO,
     RETURN_INFO,
+    FAILED_WORKLOAD,
     REASON,
     COMPLETED,
     RETURNS,

@@ -10,7 +10,7 @@ from datetime import datetime
 from math import inf
 from typing import Final
 
-from hooks.rotation.model.decision import PoolGauges
+from hooks.rotation.model.decision import PoolGauges, Trouble
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import Malformed, ParsedTime
@@ -54,6 +54,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.OLDEST_NODE_AGE: figures.oldest_age.total_seconds(),
         definitions.SOAKING_MOVES: figures.soaking_moves,
         definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
+        definitions.LONG_HOLD: figures.long_hold,
     }
 
 
@@ -76,6 +77,18 @@ def return_labels_of(latest: Return) -> tuple[str, ...]:
         format_timestamp(latest.at),
         "never" if latest.expires is None else format_timestamp(latest.expires),
         latest.cause or "The cause was not recorded.",
+    )
+    return tuple(value[:MAX_LABEL_LENGTH] for value in values)
+
+
+def trouble_labels_of(trouble: Trouble) -> tuple[str, ...]:
+    """Return the values of the labels of ``noderotation_failed_workload_urgent`` that follow ``nodepool``."""
+    workload = trouble.workload
+    values = (
+        trouble.node or "none",
+        "unknown" if workload is None else workload.namespace,
+        "unknown" if workload is None else workload.title,
+        trouble.urgency.value,
     )
     return tuple(value[:MAX_LABEL_LENGTH] for value in values)
 

@@ -24,14 +24,19 @@ from prometheus_client.registry import Collector
 from typing_extensions import override
 
 from hooks import names
-from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.decision import Decision, PoolGauges, Urgency
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.reports.events import DRAIN, EXPIRED, FAILURE, FALLBACK, SUCCESS, SURGE_WAIT
 from hooks.rotation.reports.missed_windows import LAST_WINDOW
 from hooks.telemetry import definitions
 from hooks.telemetry.families import Labels, gauge_of, new_counter, new_histogram
-from hooks.telemetry.gauges import gauge_values_of, halt_labels_of, return_labels_of
+from hooks.telemetry.gauges import (
+    gauge_values_of,
+    halt_labels_of,
+    return_labels_of,
+    trouble_labels_of,
+)
 
 POOL_METRICS_TTL: Final = 600.0
 """The number of seconds without a sync (ten resync periods) after which a NodePool's series are dropped."""
@@ -271,4 +276,10 @@ def _gauge_families(pools: dict[str, _PoolState]) -> Iterator[Family]:
         for latest in pool.figures.returns
     }
     yield gauge_of(definitions.RETURN_INFO, returns)
+    troubles: dict[Labels, float] = {
+        (name, *trouble_labels_of(trouble)): trouble.urgency is not Urgency.NONE
+        for name, pool in pools.items()
+        for trouble in pool.figures.troubles
+    }
+    yield gauge_of(definitions.FAILED_WORKLOAD, troubles)
     yield gauge_of(definitions.REASON, {(name, reasons[name].value): 1.0 for name in reasons})

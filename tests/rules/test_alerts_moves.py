@@ -8,15 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from hooks.rotation.model.decision import Decision, PoolGauges
-from hooks.rotation.model.durations import format_timestamp
-from hooks.rotation.model.moves import Return
+from hooks.rotation.model.decision import Decision, PoolGauges, Urgency
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.events import FAILURE
 from tests.rules.alerting import AT_REST, DUE, HOUR, IN_WINDOW, Fired, begun, ended, judged, shown
 from tests.rules.promtool import POOL
 from tests.rules.test_alerts_counted import FAILED
-from tests.telemetry.halts import RETURN
+from tests.telemetry.halts import RETURN, TROUBLE
 
 NOT_PERMITTED = Fired(
     "NodeRotationMoveNotPermitted",
@@ -28,24 +26,39 @@ NOT_PERMITTED = Fired(
 DEADLINE_NEAR = Fired(
     "NodeRotationDeadlineNear",
     "A node of NodePool api is about to expire and is not being rotated.",
-    "A node of NodePool api reaches its expireAfter in 1h 0m 0s, and no rotation is making progress. A"
-    " rotation can take longer than the time that is left. When the node expires, Karpenter deletes it"
+    "A node of NodePool api reaches its expireAfter in 1h 0m 0s, and no rotation is making progress."
+    " When the node expires, Karpenter deletes it"
     " without provisioning a successor first, even outside a maintenance window. To see why no rotation"
     " starts, run `noderotation status api`.",
 )
 MOVING = replace(IN_WINDOW, in_progress=1)
 
 
-def returned(entry: Return = RETURN) -> Fired:
-    at = format_timestamp(entry.at)
+WORKLOAD = {"nodepool": POOL, "workload_namespace": "shop", "workload": "Deployment shop/web"}
+WARNING = Fired(
+    "NodeRotationWorkloadFailed",
+    "Deployment shop/web has failed on a new node.",
+    "A Pod of Deployment shop/web did not become Ready when noderotation rotated its node in NodePool api."
+    " The nodes that run this workload wait, and can miss their patches. Ask the team that owns the"
+    " namespace shop to fix the cause, which `noderotation status api` shows. noderotation then tries"
+    " again by itself.",
+    WORKLOAD,
+)
+
+
+def returned(why: str, at: str = "2026-11-29T19:30:00Z") -> Fired:
     return Fired(
         "NodeRotationMoveReturned",
-        "A Pod failed on a new node, so NodePool api keeps its old node.",
-        f"At {at}, noderotation began to send Pods back to Node {entry.node} of NodePool api. Node expiry:"
-        f" 2026-12-02T03:00:00Z. {entry.cause} The workloads may look healthy now, but they will fail again"
-        " when Karpenter expires the node. Fix the cause before then, and run `noderotation resume api`.",
-        {"nodepool": POOL, "node": entry.node, "returned_at": at},
+        "A move in NodePool api went back, and the cause cannot wait.",
+        f"{why}noderotation keeps Node {RETURN.node} of NodePool api. The move went back at {at}. Node"
+        f" expiry: 2026-12-02T03:00:00Z. {RETURN.cause} Fix the cause. noderotation then tries again by"
+        " itself.",
+        {"nodepool": POOL, "node": RETURN.node},
     )
+
+
+def kept(urgency: Urgency) -> PoolGauges:
+    return replace(AT_REST, returns=(RETURN,), troubles=(TROUBLE._replace(urgency=urgency),))
 
 
 def going_back() -> Decision:
@@ -53,19 +66,66 @@ def going_back() -> Decision:
     return replace(decision, events=(replace(decision.events[0], reason=Reason.MOVE_RETURNED),))
 
 
-def test_each_return_fires_its_own_alert_until_the_nodepool_forgets_it(tmp_path: Path) -> None:
-    other = replace(RETURN, node="ip-10-0-3-21", cause='Pod shop/db-0 reports "{{ 1 }} %q \\".')
-    again = replace(RETURN, at=RETURN.at + timedelta(days=1))
-    story, first, _ = begun()
-    first.pass_over(replace(AT_REST, returns=(RETURN,)))
-    story.minutes(5)
-    shown(story, replace(AT_REST, returns=(again, other)))
-    story.minutes(5)
-    shown(story, AT_REST)
-    story.minutes(5)
-    judged(
-        tmp_path, story, {29: [], 30: [returned()], 35: [returned(again), returned(other)], 40: []}
+@pytest.mark.parametrize(
+    ("urgency", "why"),
+    [
+        (Urgency.WORKLOAD_DOWN, "is down"),
+        (Urgency.REVISION_AT_FAULT, "fails on the new image or template"),
+        (Urgency.NODE_EXPIRING, "cannot move, and its node expires within three days"),
+    ],
+)
+def test_a_return_pages_once_and_only_while_it_is_urgent(
+    tmp_path: Path, urgency: Urgency, why: str
+) -> None:
+    story, *_ = begun()
+    again = replace(kept(urgency), returns=(replace(RETURN, at=RETURN.at + timedelta(days=1)),))
+    for figures in (kept(Urgency.NONE), kept(urgency), again, kept(Urgency.NONE), AT_REST):
+        shown(story, figures)
+        story.minutes(20)
+    why = f"Deployment shop/web {why}. "
+    expected = {
+        49: [WARNING],
+        64: [WARNING],
+        65: [WARNING, returned(why)],
+        71: [WARNING, returned(why, "2026-11-30T19:30:00Z")],
+        90: [WARNING],
+        110: [],
+    }
+    judged(tmp_path, story, expected)
+
+
+def test_each_return_of_an_older_replica_pages(tmp_path: Path) -> None:
+    story, *_ = begun(replace(AT_REST, returns=(RETURN,)))
+    judged(tmp_path, story, {20: [returned("")]})
+
+
+def test_a_workload_that_stays_down_after_a_drain_pages(tmp_path: Path) -> None:
+    down = replace(AT_REST, troubles=(TROUBLE._replace(node="", urgency=Urgency.WORKLOAD_DOWN),))
+    story, *_ = begun(down)
+    page = Fired(
+        "NodeRotationWorkloadDown",
+        "Deployment shop/web is down after a rotation.",
+        "Deployment shop/web has not recovered from a rotation in NodePool api, and has no working Pod."
+        " Check why: `kubectl describe pods -n shop`.",
+        WORKLOAD,
     )
+    judged(tmp_path, story, {14: [WARNING], 15: [WARNING, page]})
+
+
+def test_a_long_hold_is_a_warning_until_a_node_expires_within_three_days(tmp_path: Path) -> None:
+    held = replace(AT_REST, long_hold=True)
+    story, *_ = begun(held)
+    for figures in (held, AT_REST):
+        shown(story, replace(figures, slack=timedelta(hours=71)))
+        story.minutes(20)
+    warning = Fired(
+        "NodeRotationLongHold",
+        "NodePool api has been on hold for a whole maintenance window or day.",
+        "A query of safety.holdWhile keeps returning a series or failing, so no node of NodePool api is"
+        " rotated. Nodes still expire. To see the query and its result, run `noderotation status api`.",
+    )
+    page = replace(DEADLINE_NEAR, description=DEADLINE_NEAR.description.replace("1h", "2d 23h"))
+    judged(tmp_path, story, {29: [warning], 45: [warning, page], 69: []})
 
 
 @pytest.mark.parametrize("new_replica", [False, True])
@@ -75,14 +135,14 @@ def test_a_return_fires_only_its_own_alert_and_hides_no_other_failure(
     story, first, second = begun(DUE)
     (story.replica("hooks-3") if new_replica else first).count(going_back())
     for reason in (Reason.RETURNING, Reason.WAITING_AFTER_RETURN, Reason.REPEATED_RETURNS):
-        shown(story, replace(IN_WINDOW, returns=(RETURN,)), reason)
+        shown(story, replace(IN_WINDOW, returns=(RETURN,), troubles=(TROUBLE,)), reason)
         story.minutes(35)
     first.count(going_back())
     story.minutes(5)
     second.count(ended(FAILURE))
     story.minutes(5)
-    quiet = {minute: [returned()] for minute in (32, 64, 91, 99, 134, 138)}
-    judged(tmp_path, story, quiet | {142: [returned(), FAILED]})
+    quiet = {minute: [WARNING] for minute in (32, 64, 91, 99, 134, 138)}
+    judged(tmp_path, story, quiet | {142: [WARNING, FAILED]})
 
 
 def test_a_permission_that_stays_missing_fires_a_warning(tmp_path: Path) -> None:

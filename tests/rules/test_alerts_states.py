@@ -48,7 +48,7 @@ STATES = [
             "NodeRotationDeadlineNear",
             "A node of NodePool api is about to expire and is not being rotated.",
             "A node of NodePool api reaches its expireAfter in 1h 16m 0s, and no rotation is making"
-            " progress. A rotation can take longer than the time that is left. When the node expires,"
+            " progress. When the node expires,"
             " Karpenter deletes it without provisioning a successor first,"
             " even outside a maintenance window. To"
             " see why no rotation starts, run `noderotation status api`.",

@@ -51,8 +51,8 @@ def test_a_return_has_its_own_condition_which_keeps_its_transition_time() -> Non
         "status": "True",
         "reason": "MoveReturned",
         "message": "NodePool api: The move off Node ip-10-0-2-34 went back at 2026-11-29T19:30:00Z."
-        f" {RETURN.cause} Karpenter expires that Node at 2026-12-02T03:00:00Z. Fix the cause, and run"
-        " `noderotation resume api`.",
+        f" {RETURN.cause} Karpenter expires that Node at 2026-12-02T03:00:00Z. Fix the cause."
+        " noderotation then tries again by itself.",
         "lastTransitionTime": "2026-11-29T20:00:00Z",
     }
     assert status(returns(RETURN), shown=first, at=NOW + timedelta(minutes=5)) == first
@@ -69,7 +69,9 @@ def test_several_returns_end_the_window_and_the_node_that_expires_first_is_descr
     message = found["conditions"][1]["message"]
     assert (found["heldBy"], found["pools"][0]["returnedNodes"]) == ("repeatedReturns", 2)
     assert "ip-10-0-2-34 went back at 2026-11-29T19:30:00Z. xxx" in message
-    assert message.endswith("2 Nodes went back. Fix the cause, and run `noderotation resume api`.")
+    assert message.endswith(
+        "2 Nodes went back. Fix the cause. noderotation then tries again by itself."
+    )
     assert len(message) < MAX_MESSAGE_LENGTH
     assert "heldBy" not in status(annotations, at=NOW + timedelta(hours=3))
 

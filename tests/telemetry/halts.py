@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
+from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 
@@ -29,3 +30,4 @@ RETURN = Return(
     cause="The new Pod of Deployment shop/web was not Ready on Node ip-10-0-2-15 after 10m.",
     expires=datetime(2026, 12, 2, 3, tzinfo=UTC),
 )
+TROUBLE = Trouble(RETURN.node, Workload("shop", "Deployment", "web"), Urgency.NONE)

@@ -30,7 +30,7 @@ from hooks.telemetry.drain_metrics import RolloutMetrics
 from hooks.telemetry.gauges import MAX_LABEL_LENGTH, gauge_values_of
 from hooks.telemetry.metrics import Metrics
 from hooks.telemetry.notifications import NotificationMetrics
-from tests.telemetry.halts import HALT, RETURN
+from tests.telemetry.halts import HALT, RETURN, TROUBLE
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 WHOLE = PoolGauges(
@@ -59,6 +59,8 @@ WHOLE = PoolGauges(
     oldest_age=timedelta(hours=2),
     halt=HALT,
     returns=(RETURN,),
+    troubles=(TROUBLE,),
+    long_hold=True,
     soaking_moves=1,
     move_not_permitted=True,
     drift_loop=True,
@@ -175,6 +177,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_oldest_node_age_seconds": 7200,
         "noderotation_soaking_moves": 1,
         "noderotation_move_not_permitted": 1,
+        "noderotation_long_hold": 1,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 

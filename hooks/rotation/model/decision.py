@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import StrEnum
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.codes import Finding
@@ -18,7 +18,7 @@ from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.moves import MoveState, Return
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.writes import EmitEvent, Write
 
 DEFAULT_RESYNC_DELAY: Final = timedelta(seconds=60)
@@ -114,6 +114,25 @@ class LogLine:
     """Whether the line needs an administrator's attention and is logged at the warning level."""
 
 
+class Urgency(StrEnum):
+    """Why a failed workload needs a person at once. The values are those of a metric's label."""
+
+    NONE = "None"
+    WORKLOAD_DOWN = "WorkloadDown"
+    REVISION_AT_FAULT = "RevisionAtFault"
+    NODE_EXPIRING = "NodeExpiring"
+
+
+class Trouble(NamedTuple):
+    """A workload that has failed in a move or a drain, as the alerts see it."""
+
+    node: str
+    """The old Node to which the move went back, or empty after a drain."""
+    workload: Workload | None
+    """None if an older release has recorded the return."""
+    urgency: Urgency
+
+
 @dataclass(frozen=True, slots=True)
 class PoolGauges:
     """The values of a NodePool's Prometheus gauges. A value that does not apply is zero."""
@@ -153,6 +172,9 @@ class PoolGauges:
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
     returns: tuple[Return, ...] = ()
     """The latest return of each node whose move went back, and that has not been rotated since."""
+    troubles: tuple[Trouble, ...] = ()
+    long_hold: bool = False
+    """Whether a hold has lasted for a whole maintenance window, or for a day."""
     soaking_moves: int = 0
     """The number of old nodes that are only kept as the way back, because all their Pods have moved."""
     move_not_permitted: bool = False

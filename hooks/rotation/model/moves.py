@@ -94,6 +94,8 @@ class FailedWorkload:
     workload: Workload | None = None
     """The controller, without its numbers of Pods. Releases before 0.6.0 have not recorded it."""
     versions: tuple[str, ...] = ()
+    may_lack_a_lock: bool = False
+    """Whether a second Pod ran without an error, but was not Ready beside the workload's only Pod."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,6 +151,7 @@ class MoveState:
                 is_rejected=each.sign is Sign.START_ERROR,
                 workload=each.workload._replace(ready=0, unready=0),
                 versions=each.versions,
+                may_lack_a_lock=each.stake is Stake.ONE_RESTART and each.sign is Sign.NOT_READY,
             )
             for each in failed
         )

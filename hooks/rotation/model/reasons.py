@@ -26,9 +26,7 @@ MORE_TIME: Final = (
     "Add or lengthen maintenanceWindows, so that the node is rotated before it expires."
 )
 """The advice about timing when no single change has helped in a simulation."""
-_AFTER_RETURN: Final = (
-    "Fix the cause. To try again in the next window, run `noderotation resume POOL`."
-)
+_AFTER_RETURN: Final = "Fix the cause. noderotation then tries again by itself."
 _PREVIEW: Final = "To preview the rotations first, run `noderotation plan --as-if-active`."
 
 

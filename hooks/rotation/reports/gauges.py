@@ -1,26 +1,31 @@
 """Computes the values of a NodePool's Prometheus gauges.
 
-Every sync computes the values again, from the hook request alone. :mod:`hooks.telemetry` defines the
-metrics' names and help texts.
+Every sync computes the values again from the hook request, and reads only workloads that have failed.
+:mod:`hooks.telemetry` defines the metrics' names and help texts.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from datetime import datetime, timedelta
 from operator import attrgetter
+from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, PoolGauges
-from hooks.rotation.model.durations import ZERO, elapsed
+from hooks.rotation.model.durations import SECOND, ZERO, elapsed
+from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.calendar import Calendar
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline
-from hooks.rotation.policy.windows import next_opening, open_occurrence
+from hooks.rotation.policy.windows import DAY, next_opening, open_occurrence
+from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.verifications import (
     canary_of,
     is_verification_overdue,
@@ -28,6 +33,9 @@ from hooks.rotation.reports.verifications import (
 )
 from hooks.rotation.selection.candidates import is_eligible
 from hooks.rotation.state.halt import halt_of
+
+_FIRST_QUERY_DELAY: Final = timedelta(minutes=5)
+"""How long after the opening of a window the hold queries may run for the first time."""
 
 
 def claims_with_short_lead(view: View) -> list[Claim]:
@@ -57,6 +65,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
         soaking_moves=len(soaking),
         returns=pool.returns.latest_of_each_node,
+        troubles=find_troubles(view),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if pool.is_frozen(view.now) else None,
@@ -103,7 +112,20 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
         ahead=ahead,
+        long_hold=pool.hold is not None
+        and _is_long(pool.hold, governed.situation.timetable.calendar, now),
     )
+
+
+def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:
+    """Return whether the hold has lasted for a whole maintenance window, or for a day."""
+    if now - hold.since >= DAY:
+        return True
+    closed = calendar.last_closing(now)
+    if closed <= hold.since:
+        return False
+    opened, _ = calendar.last_window(closed - SECOND)
+    return hold.since - opened <= _FIRST_QUERY_DELAY
 
 
 def _is_soaking(claim: Claim) -> bool:

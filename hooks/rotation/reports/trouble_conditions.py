@@ -82,7 +82,7 @@ def _describe_returns(pool: Pool) -> str:
         sentences.append(f"Karpenter expires that Node at {format_timestamp(first.expires)}.")
     if len(returns) > 1:
         sentences.append(f"In all, the moves off {len(returns)} Nodes went back.")
-    sentences.append(f"Fix the cause, and run `noderotation resume {pool.name}`.")
+    sentences.append("Fix the cause. noderotation then tries again by itself.")
     return " ".join(sentences)
 
 

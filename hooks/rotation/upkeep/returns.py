@@ -87,7 +87,7 @@ def _without_repairs(view: View, policy: Policy, entries: Sequence[Return]) -> l
         return []
     rotating = {lane.anchor for lane in view.pool.active_lanes}
     against = returns_against_the_revision(view.pool.returns)
-    reader = view.reader.briefly()
+    reader = view.failures_reader
     examined: set[str] = set()
     kept = []
     for entry in reversed(entries):

@@ -1,5 +1,5 @@
-# Each alert has a section of the same name in docs/runbook.md. Only a halt, a move that went back, a coming expiry
-# and an unattended rotation are critical.
+# Each alert has a section of the same name in docs/runbook.md. An alert is critical only if a workload is down,
+# the new nodes are faulty, a stuck node expires within three days, or nothing attends to a running rotation.
 #
 # Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
 # maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
@@ -119,20 +119,63 @@ spec:
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationMoveReturned
-          # The time of the return is a label, so that a further return of the same node notifies again. The cause quotes
-          # the workload's own messages, so it appears only in the description.
-          expr: max by (nodepool, node, returned_at) (noderotation_return_info) == 1
+          # The delay gives a Pod that was sent back the time to start. An older replica does not say what is urgent, so
+          # each of its returns counts. The details appear only in the description, so that a retry does not page again.
+          expr: |
+            max by (nodepool, node) (noderotation_return_info) == 1
+            unless max by (nodepool, node) (noderotation_failed_workload_urgent) == 0
+          for: 15m
           labels:
             severity: critical
           annotations:
-            summary: A Pod failed on a new node, so NodePool {{ $labels.nodepool }} keeps its old node.
+            summary: A move in NodePool {{ $labels.nodepool }} went back, and the cause cannot wait.
             description: >-
-              At {{ $labels.returned_at }}, noderotation began to send Pods back to Node {{ $labels.node }} of NodePool
-              {{ $labels.nodepool }}.{{ with query (printf "max by (expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q,returned_at=%q})" $labels.nodepool $labels.node $labels.returned_at) }}{{ with first . }}
-              Node expiry: {{ .Labels.expires_at }}. {{ .Labels.cause }}{{ end }}{{ end }} The workloads may look healthy
-              now, but they will fail again when Karpenter expires the node. Fix the cause before then, and run
-              `noderotation resume {{ $labels.nodepool }}`.
+              {{ range query (printf "max by (workload, urgency) (noderotation_failed_workload_urgent{nodepool=%q,node=%q} == 1)" $labels.nodepool $labels.node) | sortByLabel "workload" }}{{ .Labels.workload }}
+              {{ if eq .Labels.urgency "WorkloadDown" }}is down.{{ else if eq .Labels.urgency "RevisionAtFault" }}fails on the new image or
+              template.{{ else }}cannot move, and its node expires within three days.{{ end }} {{ end }}noderotation keeps Node
+              {{ $labels.node }} of NodePool
+              {{ $labels.nodepool }}.{{ with query (printf "max by (returned_at, expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q})" $labels.nodepool $labels.node) | sortByLabel "returned_at" }}{{ with first . }}
+              The move went back at {{ .Labels.returned_at }}. Node expiry: {{ .Labels.expires_at }}. {{ .Labels.cause }}{{ end }}{{ end }}
+              Fix the cause. noderotation then tries again by itself.
             runbook_url: docs/runbook.md#noderotationmovereturned
+
+        - alert: NodeRotationWorkloadDown
+          # A workload without a way back has no node. During a halt, only NodeRotationHalted reports such workloads.
+          expr: max by (nodepool, workload_namespace, workload) (noderotation_failed_workload_urgent{node="none"}) == 1
+          for: 15m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.workload }} is down after a rotation."
+            description: >-
+              {{ $labels.workload }} has not recovered from a rotation in NodePool {{ $labels.nodepool }}, and has no
+              working Pod. Check why: `kubectl describe pods -n {{ $labels.workload_namespace }}`.
+            runbook_url: docs/runbook.md#noderotationworkloaddown
+
+        - alert: NodeRotationWorkloadFailed
+          expr: max by (nodepool, workload_namespace, workload) (noderotation_failed_workload_urgent)
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.workload }} has failed on a new node."
+            description: >-
+              A Pod of {{ $labels.workload }} did not become Ready when noderotation rotated its node in NodePool
+              {{ $labels.nodepool }}. The nodes that run this workload wait, and can miss their patches. Ask the team that
+              owns the namespace {{ $labels.workload_namespace }} to fix the cause, which `noderotation status
+              {{ $labels.nodepool }}` shows. noderotation then tries again by itself.
+            runbook_url: docs/runbook.md#noderotationworkloadfailed
+
+        - alert: NodeRotationLongHold
+          expr: max by (nodepool) (noderotation_long_hold) == 1
+          labels:
+            severity: warning
+          annotations:
+            summary: NodePool {{ $labels.nodepool }} has been on hold for a whole maintenance window or day.
+            description: >-
+              A query of safety.holdWhile keeps returning a series or failing, so no node of NodePool
+              {{ $labels.nodepool }} is rotated. Nodes still expire. To see the query and its result, run `noderotation
+              status {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationlonghold
 
         - alert: NodeRotationMoveNotPermitted
           expr: max by (nodepool) (noderotation_move_not_permitted) == 1
@@ -340,10 +383,14 @@ spec:
           # filters drop NodePools whose nodes never expire (the slack is 0) and NodePools without a valid
           # RotationPolicy (the bound is 0). A drain that only waits can last for days, so it does not count, and
           # neither does a move that only waits for safety.canarySoak. The alternatives serve older replicas.
+          # Under a long hold, the next window will not save the node either, so the alert fires three days ahead.
           expr: |
             (
               min by (nodepool) (noderotation_deadline_slack_seconds != 0)
                 < max by (nodepool) (noderotation_t_rot_bound_seconds > 0)
+              or
+              min by (nodepool) (noderotation_deadline_slack_seconds != 0) < 3 * 24 * 3600
+                and max by (nodepool) (noderotation_long_hold) == 1
             )
             unless on (nodepool) max by (nodepool) (
               (noderotation_in_progress - noderotation_waiting_drains - noderotation_soaking_moves)
@@ -357,7 +404,7 @@ spec:
             summary: A node of NodePool {{ $labels.nodepool }} is about to expire and is not being rotated.
             description: >-
               A node of NodePool {{ $labels.nodepool }} reaches its expireAfter in {{ humanizeDuration $value }}, and no
-              rotation is making progress. A rotation can take longer than the time that is left. When the node expires,
+              rotation is making progress. When the node expires,
               Karpenter deletes it without provisioning a successor first, even outside a maintenance window. To see why
               no rotation starts, run `noderotation status {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationdeadlinenear

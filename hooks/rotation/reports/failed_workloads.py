@@ -1,0 +1,134 @@
+"""Decides which of the workloads that have failed in a move or a drain need a person at once.
+
+The alerts page for those, and only warn about the others. A NodePool without such workloads causes no read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Final
+
+from hooks.rotation.context import Governed, View
+from hooks.rotation.health.controllers import Health, read_health
+from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.verdict import judge
+from hooks.rotation.model.blame import returns_against_the_revision
+from hooks.rotation.model.decision import Trouble, Urgency
+from hooks.rotation.model.moves import FailedWorkload, Return
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import Workload
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.waits import leave_no_doubt
+from hooks.rotation.state.halt import halt_of
+
+EXPIRY_NOTICE: Final = timedelta(days=3)
+"""How long before a stuck node's expiry a person is needed. That covers a weekend."""
+MAX_READ_WORKLOADS: Final = 10
+"""How many of the latest failed workloads a sync reads. The others count as running."""
+
+
+def find_troubles(view: View) -> tuple[Trouble, ...]:
+    """Return each failed workload of the NodePool, with the reason for which it cannot wait, if any."""
+    failures = list(_failures_of_returns(view))
+    drained = _failures_of_drains(view)
+    moved = [failure.workload for _, failure in failures if failure.workload is not None]
+    latest = list(dict.fromkeys((*moved, *drained)))[:MAX_READ_WORKLOADS]
+    health = {workload: _read_health(view, workload) for workload in latest}
+    down = [workload for workload in latest if _is_down(view, workload, health[workload])]
+    troubles = []
+    for entry, failure in failures:
+        is_down = failure.workload in down
+        urgency = Urgency.WORKLOAD_DOWN if is_down else _urgency_of_return(view, entry, failure)
+        troubles.append(Trouble(entry.node, failure.workload, urgency))
+    for workload in drained:
+        found = health.get(workload)
+        if workload in down:
+            troubles.append(Trouble("", workload, Urgency.WORKLOAD_DOWN))
+        # The record of a workload that has recovered stays until the next window.
+        elif found is None or found.ready < found.size:
+            troubles.append(Trouble("", workload, Urgency.NONE))
+    return tuple(troubles)
+
+
+def _failures_of_returns(view: View) -> Iterator[tuple[Return, FailedWorkload]]:
+    for entry in reversed(view.pool.returns.standing):
+        # An older release has recorded no workloads.
+        for failure in entry.failures or (FailedWorkload(entry.claim),):
+            yield entry, failure
+
+
+def _failures_of_drains(view: View) -> list[Workload]:
+    # A halt pages already, and names its workloads.
+    if view.governed is not None and halt_of(view.pool, view.governed.policy) is not None:
+        return []
+    return [each.workload for each in reversed(view.pool.unrecovered.broken)]
+
+
+def _read_health(view: View, workload: Workload) -> Health | None:
+    try:
+        return read_health(view.failures_reader, workload)
+    except ReadError:
+        return None
+
+
+def _is_down(view: View, workload: Workload, health: Health | None) -> bool:
+    """Return whether the workload wants Pods, and has none that is Ready and outside a crash loop."""
+    # A failed read must not resolve a page. The alerts wait long enough for a single one to cause none.
+    if health is None:
+        return True
+    crashing = sum(pod.ready and judge(pod, view.now).sign.is_error for pod in health.pods)
+    return not workload.finite and health.size > 0 and health.ready <= crashing
+
+
+def _urgency_of_return(view: View, entry: Return, failure: FailedWorkload) -> Urgency:
+    # A typing error in the policy must not resolve a page.
+    safety = (view.governance.policy or DEFAULT_POLICY).safety
+    against = returns_against_the_revision(view.pool.returns)
+    if entry in against and leave_no_doubt(against, safety):
+        return Urgency.REVISION_AT_FAULT
+    claim = view.claim_named(entry.claim)
+    if claim is None or not _expires_soon(view, claim):
+        return Urgency.NONE
+    if view.governed is not None and _may_yet_succeed(view, view.governed, claim, entry, failure):
+        return Urgency.NONE
+    return Urgency.NODE_EXPIRING
+
+
+def _expires_soon(view: View, claim: Claim) -> bool:
+    expiry = deadline(claim)
+    return expiry is not None and expiry - view.now <= EXPIRY_NOTICE
+
+
+def _may_yet_succeed(
+    view: View, governed: Governed, claim: Claim, entry: Return, failure: FailedWorkload
+) -> bool:
+    """Return whether the node gets another attempt, which is likely to succeed without a repair."""
+    timetable = governed.situation.timetable
+    # A rotation that has started in the last window may continue after it.
+    is_rotating = any(lane.anchor == claim.name for lane in view.pool.active_lanes)
+    if not is_rotating and not timetable.windows_left(claim, view.now):
+        return False
+    # A registry is usually back by the next attempt, unless it has failed in an earlier one too.
+    if failure.points_to is Cause.SURROUNDINGS:
+        return sum(failure.key in each.workloads for each in view.pool.returns.standing) <= 1
+    # The last chance stops the old Pod first, unless the move has gone back in that very window.
+    if not failure.may_lack_a_lock or timetable.is_in_last_window(claim, entry.at):
+        return False
+    return _may_stop_pod_first(view, governed.policy.safety)
+
+
+def _may_stop_pod_first(view: View, safety: Safety) -> bool:
+    """Return whether the policy allows it, and other workloads show that the next node will work."""
+    if safety.on_last_chance is OnLastChance.EXPIRE:
+        return False
+    reader = view.failures_reader
+    revision = expected_revision(view.obs)
+    try:
+        proven = proven_at(reader, view.obs.claims, revision, safety.canary_soak, view.now)
+    except ReadError:
+        return False
+    return proven is not None

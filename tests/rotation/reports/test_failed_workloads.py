@@ -1,0 +1,138 @@
+"""A failed workload is urgent if it is down, the revision is at fault, or its node is about to expire."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from forecast.model.fleet import Fleet
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import Trouble, Urgency
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.records import Broken, Revision, Unrecovered, Workload
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS, find_troubles
+from hooks.rotation.state.records import to_annotation
+from tests.forecast.dumps import NOW, Object, deployment, node, ours, pod, policy, pool
+from tests.rotation.reports.test_missed_windows import refuse
+from tests.rotation.test_ahead import observe
+
+WEB = Workload("shop", "Deployment", "web")
+OWN_FAULT = FailedWorkload("web", Cause.WORKLOAD, workload=WEB)
+LOCK = FailedWorkload("web", workload=WEB, may_lack_a_lock=True)
+REGISTRY = FailedWorkload("web", Cause.SURROUNDINGS, workload=WEB)
+MOVE_FIRST = policy(strategy="MoveFirst")
+
+
+def web(*, ready: bool = True) -> Object:
+    found = pod("web", "a")
+    found["metadata"]["labels"]["pod-template-hash"] = "5d8"
+    found["status"]["conditions"][0]["status"] = str(ready)
+    return found
+
+
+def old_node(left: str) -> Object:
+    found = node("a", left)
+    found["items"][0]["status"]["conditions"].append({"type": "Registered", "status": "True"})
+    return found
+
+
+def went_back(*failures: FailedWorkload, hours: float = 2.5) -> Return:
+    keys = tuple(each.key for each in failures)
+    return Return("a", "a", NOW + timedelta(hours=hours), keys, failures=failures)
+
+
+def urgencies(
+    *returns: Return,
+    left: str = "200h",
+    at: str = "4h",
+    rules: Object = MOVE_FIRST,
+    up: bool = True,
+) -> list[Urgency]:
+    marks = ours(returns=to_annotation(Returns(returns)))
+    world = (rules, pool(marks=marks), old_node(left), deployment("web"), web(ready=up))
+    return [each.urgency for each in find_troubles(View(*observe(at, *world)))]
+
+
+@pytest.mark.parametrize(
+    ("failure", "left", "at", "urgency"),
+    [
+        (OWN_FAULT, "77h", "4h", Urgency.NONE),
+        (OWN_FAULT, "76h", "4h", Urgency.NODE_EXPIRING),
+        (LOCK, "40h", "4h", Urgency.NONE),
+        (LOCK, "40h", "28h", Urgency.NODE_EXPIRING),
+        (LOCK, "14h", "2h40m", Urgency.NODE_EXPIRING),
+        (REGISTRY, "14h", "2h40m", Urgency.NONE),
+        (REGISTRY, "14h", "4h", Urgency.NODE_EXPIRING),
+    ],
+)
+def test_an_expiry_within_three_days_is_urgent_unless_an_attempt_may_yet_succeed(
+    failure: FailedWorkload, left: str, at: str, urgency: Urgency
+) -> None:
+    assert urgencies(went_back(failure), left=left, at=at) == [urgency]
+
+
+def test_a_registry_that_has_failed_twice_is_not_expected_back() -> None:
+    returns = (went_back(REGISTRY, hours=-21.5), went_back(REGISTRY))
+    assert set(urgencies(*returns, left="40h")) == {Urgency.NODE_EXPIRING}
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [policy(strategy="MoveFirst", safety={"onLastChance": "Expire"}), policy(strategy="invalid")],
+)
+def test_a_lock_is_urgent_if_no_last_chance_will_stop_its_pod(rules: Object) -> None:
+    assert urgencies(went_back(LOCK), left="40h", rules=rules) == [Urgency.NODE_EXPIRING]
+
+
+def test_a_lock_is_urgent_if_nothing_shows_that_the_next_node_works(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(Fleet, "node", refuse)
+    assert urgencies(went_back(LOCK), left="40h") == [Urgency.NODE_EXPIRING]
+
+
+@pytest.mark.parametrize(
+    ("is_rejected", "urgency"), [(True, Urgency.REVISION_AT_FAULT), (False, Urgency.NONE)]
+)
+def test_the_revision_is_urgent_only_without_doubt(is_rejected: bool, urgency: Urgency) -> None:
+    failures = (FailedWorkload(key, Cause.REVISION, is_rejected=is_rejected) for key in "ab")
+    entry = replace(went_back(*failures), revision=Revision("bad"))
+    assert urgencies(entry) == [urgency] * 2
+
+
+def test_a_workload_is_down_until_a_read_shows_a_ready_pod(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert urgencies(went_back(OWN_FAULT), up=False) == [Urgency.WORKLOAD_DOWN]
+    assert urgencies(went_back(OWN_FAULT)) == [Urgency.NONE]
+    monkeypatch.setattr(Fleet, "controller", refuse)
+    assert urgencies(went_back(OWN_FAULT)) == [Urgency.WORKLOAD_DOWN]
+
+
+def test_the_return_of_an_older_release_is_urgent_only_for_its_expiry() -> None:
+    assert urgencies(went_back(), up=False) == [Urgency.NONE]
+    assert urgencies(went_back(), left="40h") == [Urgency.NODE_EXPIRING]
+
+
+def after_drain(workloads: list[Workload], *objects: Object) -> tuple[Trouble, ...]:
+    record = Unrecovered(tuple(Broken(each, "old", NOW) for each in workloads))
+    marks = ours(unrecovered=to_annotation(record))
+    return find_troubles(View(*observe("4h", policy(), pool(marks=marks), *objects)))
+
+
+def test_a_workload_without_a_way_back_is_reported_until_it_has_recovered() -> None:
+    assert after_drain([WEB], deployment("web"), web(ready=False)) == (
+        Trouble("", WEB, Urgency.WORKLOAD_DOWN),
+    )
+    assert after_drain([WEB], deployment("web", replicas=2), web()) == (
+        Trouble("", WEB, Urgency.NONE),
+    )
+    assert after_drain([WEB], deployment("web"), web()) == ()
+    assert after_drain([WEB]) == ()
+
+
+def test_only_the_latest_workloads_are_read() -> None:
+    gone = [WEB._replace(name=f"gone-{n}") for n in range(MAX_READ_WORKLOADS)]
+    troubles = after_drain([WEB, *gone], deployment("web"), web(ready=False))
+    assert troubles == (Trouble("", WEB, Urgency.NONE),)
