@@ -1,9 +1,10 @@
 """The person on call, who follows the same rules in every run.
 
-The administrator learns of a fault only from a page that names a workload which the fault has hit. The team's
-own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
-noderotation's critical alerts. The administrator repairs the cause, and runs a command of noderotation only
-if the page says to. A fault that ends in another way gets no command.
+The administrator learns of a fault only from an alert that names a workload which the fault has hit. The
+team's own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
+noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days. The
+administrator repairs the cause, and runs a command of noderotation only if a page says to. A fault that ends
+in another way gets no command.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from simulator.cluster.objects import annotations_of, is_terminating, name_of, n
 from simulator.cluster.store.store import StoreEvent
 from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
-from tests.twin.clusters import MINUTE, Cluster
+from tests.twin.clusters import DAY, MINUTE, Cluster
 from tests.twin.pager import Pager
 from tests.twin.timeline import (
     BY_HAND,
@@ -39,7 +40,7 @@ _BETWEEN_DELETIONS = 5 * MINUTE
 
 @dataclass(frozen=True, eq=False)
 class Fault:
-    """A fault that ends ``takes`` after the first page about it, or sooner if it causes an outage."""
+    """A fault that ends ``takes`` after it is noticed, or sooner if it causes an outage."""
 
     hits: Callable[[Object], bool]
     """Returns whether a Pod fails because of this fault."""
@@ -49,10 +50,17 @@ class Fault:
     """The workloads that the fault has hit so far."""
 
 
+def _next_working_morning(now: datetime) -> datetime:
+    morning = now.replace(hour=9, minute=0, second=0, microsecond=0)
+    while morning < now or morning.weekday() >= 5:
+        morning += DAY
+    return morning
+
+
 class Administrator:
     def __init__(self, stage: EmbeddedStage, cluster: Cluster) -> None:
         self._stage, self._api, self._cluster = stage, stage.api, cluster
-        self.pager = Pager(self._look_for_causes)
+        self.pager = Pager(self._receive_alerts)
         self.own_pages: list[Page] = []
         self.commands: list[Command] = []
         self._repairs: dict[Fault, datetime | None] = {}
@@ -126,6 +134,19 @@ class Administrator:
     def _answer_alarms(self) -> None:
         self._look_for_causes()
         self._delete_next_node()
+
+    def _receive_alerts(self) -> None:
+        now = self._stage.now()
+        for page in (page for page in self.pager.firing if page.at == now):
+            page.broken = frozenset(app for fault in self._repairs for app in fault.victims)
+        self._look_for_causes()
+        if self.pager.warned:
+            self._after(_next_working_morning(now) - now, self._read_warnings)
+
+    def _read_warnings(self) -> None:
+        for fault in self._repairs:
+            if fault.victims & self.pager.warned:
+                self._plan_repair(fault, fault.takes)
 
     def _look_for_causes(self) -> None:
         failing = self._workloads_with_alarms()

@@ -7,6 +7,7 @@ advice come from the shipped rule. ``tests/rules/test_pager.py`` compares the re
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -20,7 +21,9 @@ from tests.twin.timeline import Page
 HALTED = "NodeRotationHalted"
 RETURNED = "NodeRotationMoveReturned"
 DEADLINE_NEAR = "NodeRotationDeadlineNear"
-EVALUATED = (HALTED, RETURNED, DEADLINE_NEAR)
+WORKLOAD_DOWN = "NodeRotationWorkloadDown"
+EVALUATED = (HALTED, RETURNED, WORKLOAD_DOWN, DEADLINE_NEAR)
+_THREE_DAYS = 3 * 24 * 3600
 _METRICS = tuple(
     set(re.findall(r"noderotation_\w+", " ".join(str(ALERTS[name]) for name in EVALUATED)))
 )
@@ -49,10 +52,15 @@ class _Scrape:
 
 
 class Pager:
-    """Records a page each time that a critical alert begins to fire, and then calls ``notify``."""
+    """Records a page each time that a critical alert begins to fire, and then calls ``notify``.
+
+    It calls ``notify`` too when the warning NodeRotationWorkloadFailed names another namespace.
+    """
 
     def __init__(self, notify: Callable[[], None]) -> None:
         self.pages: list[Page] = []
+        self.warned: set[str] = set()
+        """The namespaces that the warning names."""
         self.due: datetime | None = None
         """When an alert can next change, although nothing is written in the cluster."""
         self._notify = notify
@@ -65,11 +73,19 @@ class Pager:
 
     def evaluate(self, exposition: str, now: datetime) -> None:
         scrape = _Scrape(exposition)
+        before = self.warned
+        self.warned = {e["workload_namespace"] for e in scrape.labels("failed_workload_urgent")}
+        if self.warned - before:
+            self._notify()
         true = dict(_true_alerts(scrape))
         self._true_since = {alert: self._true_since.get(alert, now) for alert in true}
         for alert in self._firing.keys() - true.keys():
             self._firing.pop(alert).resolved = now
         moments = [now + timedelta(seconds=left + 1) for _, left in _time_to_spare(scrape)]
+        for each in scrape.labels("return_info"):
+            if each["expires_at"] != "never":
+                expiry = datetime.fromisoformat(each["expires_at"])
+                moments.append(expiry - timedelta(seconds=_THREE_DAYS))
         for alert, details in true.items():
             fires = self._true_since[alert] + timedelta_of(ALERTS[alert.name].get("for", "0s"))
             moments.append(fires)
@@ -85,8 +101,16 @@ def _true_alerts(scrape: _Scrape) -> Iterator[tuple[_Alert, str]]:
     """Yield each alert whose expression is true, with what its description says about workloads."""
     for halt in scrape.labels("halt_info"):
         yield _Alert(HALTED, halt["nodepool"]), halt["workloads"]
-    for each in scrape.labels("return_info"):
-        yield _Alert(RETURNED, each["nodepool"], (each["node"], each["returned_at"])), each["cause"]
+    urgent: dict[_Alert, str] = defaultdict(str)
+    for each in scrape.labels("failed_workload_urgent"):
+        pool = each["nodepool"]
+        if each["urgency"] == "None":
+            continue
+        if each["node"] != "none":
+            urgent[_Alert(RETURNED, pool, (each["node"],))] += f" {each['workload']}"
+        else:
+            urgent[_Alert(WORKLOAD_DOWN, pool, (each["workload"],))] = each["workload"]
+    yield from urgent.items()
     for pool, left in _time_to_spare(scrape):
         waiting = scrape.by_pool("waiting_drains")[pool] + scrape.by_pool("soaking_moves")[pool]
         if left < 0 and scrape.by_pool("in_progress")[pool] <= waiting:
@@ -94,8 +118,9 @@ def _true_alerts(scrape: _Scrape) -> Iterator[tuple[_Alert, str]]:
 
 
 def _time_to_spare(scrape: _Scrape) -> Iterator[tuple[str, float]]:
-    """Yield the seconds by which each NodePool's next expiry is further away than its longest rotation."""
+    """Yield the seconds by which each NodePool's next expiry is further away than the alert allows."""
     bounds = scrape.by_pool("t_rot_bound_seconds")
     for pool, slack in scrape.by_pool("deadline_slack_seconds").items():
-        if slack != 0 and bounds[pool] > 0:
-            yield pool, slack - bounds[pool]
+        allowed = max(bounds[pool], _THREE_DAYS * scrape.by_pool("long_hold")[pool])
+        if slack != 0 and allowed > 0:
+            yield pool, slack - allowed

@@ -34,6 +34,7 @@ from tests.twin.standstill import (
     NEEDLESS_PAGES,
     PAGES,
     SPARE,
+    UNCALLED_PAGES,
     UNPATCHED,
 )
 
@@ -46,12 +47,13 @@ _OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
     "A node that never got the new image": (ALL_PATCHED, isinf),
     "A page": (PAGES, bool),
     "A page while nothing was down": (NEEDLESS_PAGES, bool),
+    "A page of noderotation that was not called for": (UNCALLED_PAGES, bool),
     "A command that a person had to run": (COMMANDS, bool),
     "An expired node": (EXPIRED, bool),
     "A forced Pod": (FORCED, bool),
     "A killed Job": (KILLED, bool),
 }
-_SUMS = (BY_DAY, PAGES, NEEDLESS_PAGES, ALERT_HOURS, COMMANDS, BY_HAND)
+_SUMS = (BY_DAY, PAGES, NEEDLESS_PAGES, UNCALLED_PAGES, ALERT_HOURS, COMMANDS, BY_HAND)
 _SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, REPLACED, SPARE, NODE_HOURS)
 _OUTLIERS = 3
 _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}

@@ -20,15 +20,26 @@ from simulator.cluster.objects import (
 )
 from simulator.cluster.scheduling.resources import amounts_of, requests_of
 from simulator.cluster.store.storage import StoreEvent
-from tests.twin.clusters import HOUR
+from tests.twin.clusters import DAY, HOUR
 from tests.twin.measures import outages
-from tests.twin.timeline import GOOD_IMAGE, OWN_ALARM, Life, Timeline, is_work, node_of, pool_of
+from tests.twin.timeline import (
+    GOOD_IMAGE,
+    OWN_ALARM,
+    Life,
+    Page,
+    Timeline,
+    is_work,
+    node_of,
+    pool_of,
+    time_of,
+)
 
 MOST_PATCHED = "Hours until 90 % of the nodes have a new image"
 ALL_PATCHED = "Hours until all nodes have a new image"
 UNPATCHED = "Node-hours on an outdated image"
 PAGES = "Pages"
 NEEDLESS_PAGES = "Pages while nothing was down"
+UNCALLED_PAGES = "Pages of noderotation that were not called for"
 ALERT_HOURS = "Hours with a critical alert of noderotation"
 COMMANDS = "Commands that a person had to run"
 SPARE = "Spare node-hours"
@@ -41,11 +52,48 @@ def measure_standstill(run: Timeline) -> dict[str, float]:
     return {
         PAGES: len(run.pages),
         NEEDLESS_PAGES: len(list(needless)),
+        UNCALLED_PAGES: len(uncalled_pages(run)),
         ALERT_HOURS: _time_with_an_alert(run) / HOUR,
         COMMANDS: len(run.commands),
         SPARE: sum(_spare_node_hours(run, pool) for pool in run.cluster.pools),
         **_measure_patches(run),
     }
+
+
+def uncalled_pages(run: Timeline) -> list[Page]:
+    """Return noderotation's pages that came without an outage, a bad node, or a stuck node's expiry.
+
+    The rule knows the faults of the run, and reads nothing that noderotation has concluded.
+    """
+    down = [period for _, period in outages(run)]
+    uncalled = []
+    for page in run.pages:
+        if page.alert == OWN_ALARM or any(start <= page.at <= end for start, end in down):
+            continue
+        if not _has_bad_node(run, page) and not _stuck_node_expires(run, page):
+            uncalled.append(page)
+    return uncalled
+
+
+def _has_bad_node(run: Timeline, page: Page) -> bool:
+    # A return deletes the bad successor, and the alert fires a little later.
+    lives = (life for life in run.bad_nodes.values() if pool_of(life[0].obj) == page.pool)
+    return any(life[0].at <= page.at <= run.end_of(life) + HOUR for life in lives)
+
+
+def _stuck_node_expires(run: Timeline, page: Page) -> bool:
+    """Return whether a node expires within three days, or would have without the repair of a workload."""
+    pods = (pod for pod in run.before("Pod", page.at) if is_work(pod))
+    stuck = {node_of(pod) for pod in pods if namespace_of(pod) in page.broken}
+    stuck.update(drain.node for drain in run.drains if drain.expired)
+    for life in _claims_at(run, page.pool, page.at):
+        claim = life[-1].obj
+        if claim["spec"]["expireAfter"] == "Never":
+            continue
+        is_near = time_of(claim) + run.cluster.lifetime - page.at <= 3 * DAY
+        if is_near and claim.get("status", {}).get("nodeName") in stuck:
+            return True
+    return False
 
 
 def _time_with_an_alert(run: Timeline) -> timedelta:

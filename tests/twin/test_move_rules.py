@@ -50,9 +50,12 @@ def test_a_pod_that_the_graceful_drain_replaces_for_a_move_counts_once() -> None
     assert causes(run) == []
 
 
-def test_a_return_is_no_rotation_and_the_administrator_resumes_after_the_repair() -> None:
+def test_a_return_is_no_rotation_and_the_node_is_rotated_after_the_repair() -> None:
     image = app(incidents.bad_image, 2 * DAY, repair=2 * HOUR)
-    run = judged(replace(MOVE_FIRST, arrivals=[DATABASE, image]))
+    run = judged(
+        replace(MOVE_FIRST, arrivals=[DATABASE, image], duration=MOVE_FIRST.duration + DAY)
+    )
+    assert run.commands == []
     # The Pod is evicted from the old node, from the faulty successor, and from the old node again.
     assert counts(run, RETURNS, ROTATED, EVICTIONS) == (1, 1, 3)
     assert sum(drain.ours for drain in run.drains) == 2

@@ -11,23 +11,23 @@ import pytest
 from tests.monitoring_files import ALERTS
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import SMALL, App
-from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
+from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster, Setup
 from tests.twin.measures import OUTAGE, measure
-from tests.twin.pager import EVALUATED, HALTED, RETURNED
+from tests.twin.pager import EVALUATED, HALTED, RETURNED, WORKLOAD_DOWN
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, singles
 from tests.twin.standstill import (
-    ALERT_HOURS,
     ALL_PATCHED,
     COMMANDS,
     MOST_PATCHED,
     NEEDLESS_PAGES,
-    PAGES,
     SPARE,
+    UNCALLED_PAGES,
     UNPATCHED,
     measure_standstill,
+    uncalled_pages,
 )
-from tests.twin.timeline import OWN_ALARM, Timeline
+from tests.twin.timeline import OWN_ALARM, Page, Timeline
 from tests.twin.variants import Variant
 
 IMAGE = app(incidents.new_image, DAY)
@@ -91,12 +91,71 @@ def test_the_pager_knows_each_critical_alert_that_a_running_server_can_cause() -
 
 
 @pytest.mark.slow
-def test_the_administrator_resumes_after_a_repair_because_the_page_says_to() -> None:
-    run = play(cluster_of(app(catalogue.deleted_tag, repair=6 * HOUR), IMAGE))
-    (page,) = run.pages
-    assert page.alert == RETURNED
-    assert run.commands == [(page.at + 6 * HOUR, "noderotation resume twin")]
-    assert figures(run, PAGES, NEEDLESS_PAGES, ALERT_HOURS, COMMANDS) == (1, 1, 6, 1)
+def test_a_harmless_return_wakes_nobody_and_its_warning_leads_to_the_repair() -> None:
+    cluster = cluster_of(app(catalogue.deleted_tag, repair=6 * HOUR), IMAGE)
+    run = play(replace(cluster, duration=2 * DAY + 6 * HOUR))
+    assert (run.pages, run.commands) == ([], [])
+    assert [move.rotated for move in run.moves] == [False, True]
+
+
+def expiring(*arrivals: Arrival) -> Timeline:
+    """Return a run whose nodes are drifted in Tuesday's window, and expire on Saturday at 14:00."""
+    return play(replace(cluster_of(*arrivals, IMAGE), lifetime=5 * DAY, duration=6 * DAY))
+
+
+@pytest.mark.slow
+def test_a_stuck_node_pages_once_three_days_before_it_expires() -> None:
+    run = expiring(app(catalogue.deleted_tag, repair=NEVER))
+    page, *_ = run.pages
+    assert [each.alert for each in run.pages].count(RETURNED) == 1
+    assert abs(page.at - (MONDAY + 2 * DAY + 14 * HOUR)) < HOUR
+    assert figures(run, UNCALLED_PAGES) == (0,)
+
+
+@pytest.mark.slow
+def test_a_node_whose_last_chance_stops_a_pod_first_wakes_nobody() -> None:
+    run = expiring(app(ordinary.locking), *singles(2))
+    assert run.messages("MoveReturned")
+    assert run.messages("PodStopsFirst")
+    assert run.pages == []
+
+
+@pytest.mark.slow
+def test_an_outage_that_a_return_ends_wakes_nobody_and_such_a_page_would_count() -> None:
+    database = app(catalogue.single, kind="StatefulSet")
+    run = play(cluster_of(database, app(incidents.bad_image, DAY, repair=NEVER)))
+    assert measure(run)[OUTAGE] > 0
+    assert [page for page in run.pages if page.alert != OWN_ALARM] == []
+    run.pages = [Page(RETURNED, at, POOL) for at in (run.moves[0].end, MONDAY + 20 * HOUR)]
+    assert uncalled_pages(run) == run.pages[1:]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("strategy", "alert"), [("MoveFirst", RETURNED), ("Surge", WORKLOAD_DOWN)])
+def test_a_workload_that_stays_down_pages_until_it_is_up(strategy: str, alert: str) -> None:
+    def database(it: App) -> None:
+        it.deploy(1, kind="StatefulSet")
+        it.after(HOUR, lambda: catalogue.delete_tag(it, it.name, 2 * HOUR))
+        # The old node loses its copy of the image too.
+        it.after(HOUR, lambda: it.watch("Pod", "ADDED", it.hang))
+        it.after(13 * HOUR, lambda: it.change("StatefulSet", replicas=0))
+
+    run = play(cluster_of(app(database), IMAGE, strategy=strategy))
+    (page,) = (page for page in run.pages if page.alert != OWN_ALARM)
+    assert page.alert == alert
+    assert page.at < MONDAY + DAY + 2 * HOUR
+    assert page.resolved is not None
+    assert page.resolved < MONDAY + DAY + 3 * HOUR + 15 * MINUTE
+
+
+@pytest.mark.slow
+def test_a_node_that_waits_for_the_same_reason_causes_one_warning_a_day() -> None:
+    run = play(replace(cluster_of(app(catalogue.protected), IMAGE), duration=4 * DAY))
+    events = [life[0] for life in run.lives("Event")]
+    about_nodes = (e for e in events if e.obj["involvedObject"]["kind"] == "NodeClaim")
+    days = [each.at.day for each in about_nodes if each.obj["type"] == "Warning"]
+    assert len(days) == len(set(days)) == 3
+    assert run.messages("WindowMissed")
 
 
 @pytest.mark.slow

@@ -166,6 +166,8 @@ class Page:
     pool: str = ""
     text: str = ""
     resolved: datetime | None = None
+    broken: frozenset[str] = frozenset()
+    """The workloads that had been hit by a fault which nobody had repaired yet."""
 
     def names_any_of(self, apps: Collection[str]) -> bool:
         return any(f" {app}/" in self.text for app in apps)
