@@ -16,7 +16,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, plan_ahead
 from hooks.rotation.policy.backlog import Backlog, DemandBuilder, free_lanes, paced_by_jobs
 from hooks.rotation.policy.capacity import Demand
-from hooks.rotation.policy.due import OrderKey, active_exclusion, order_key
+from hooks.rotation.policy.due import OrderKey, active_exclusion
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import loads_of, sample_of
 from hooks.rotation.policy.timetable import Timetable
@@ -39,7 +39,7 @@ class AheadPredictor:
         self._policy = state.policy
         self._until = state.pool.ahead_until
         self._nodes: dict[str, SimulatedNode] = {}
-        self._demands: dict[str, tuple[Claim, OrderKey, Demand]] = {}
+        self._demands: dict[str, tuple[Claim, tuple[datetime, OrderKey], Demand]] = {}
         self._demands_of: tuple[date, Exclusion | None] | None = None
         self._turns: dict[str, datetime] = {}
         self._reusable_until: datetime | None = None
@@ -101,17 +101,18 @@ class AheadPredictor:
         known = self._demands if present == self._demands_of else {}
         self._demands = {}
         self._demands_of = present
-        builder = DemandBuilder(timetable, now)
+        for_max_age = policy.max_age is not None
+        builder = DemandBuilder(timetable, now, for_max_age=for_max_age)
         rotating = self._state.in_progress
         for claim in (node.claim for node in self._nodes.values() if node not in rotating):
             entry = known.get(claim.name)
-            if entry is None or entry[0] is not claim:
-                entry = (claim, order_key(claim), builder.build(claim))
+            if entry is None or entry[0] is not claim or builder.is_outdated(entry[2]):
+                entry = (claim, builder.order(claim), builder.build(claim))
             self._demands[claim.name] = entry
         demands = [entry[2] for entry in sorted(self._demands.values(), key=lambda entry: entry[1])]
         demands = paced_by_jobs(policy, demands)
         lanes = free_lanes(policy, self._state.pool, self._state.claims, now)
-        backlog = Backlog(timetable, now, demands, lanes)
+        backlog = Backlog(timetable, now, demands, lanes, for_max_age=for_max_age)
         if self._has_loads:
             contested = [self._nodes[name].claim for name in backlog.contested]
             sample = [self._nodes[claim.name] for claim in sample_of(contested)]

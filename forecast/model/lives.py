@@ -79,6 +79,7 @@ class NodeLives:
                 # The node regains its place in the queue when its whole back-off is over.
                 model.events.schedule_at(rested, partial(self.enqueue_when_due, node))
             if not drifted:
+                self._requeue_when_expiring(node)
                 return
             # A node that is due only because Karpenter marked it as drifted waits at the back of the queue.
             # Run this method again once the node is old enough to be due anyway, to move the node forward.
@@ -87,6 +88,15 @@ class NodeLives:
                 min(max(due_time, now + TICK), now + _DUE_RECHECK_INTERVAL),
                 partial(self.enqueue_when_due, node),
             )
+
+    def _requeue_when_expiring(self, node: SimulatedNode) -> None:
+        """Move a node that is due for ``maxAge`` forward in the queue once it is also due for its expiry."""
+        model = self._model
+        if model.policy.max_age is None:
+            return
+        expiring = model.timetable().due_without_max_age(node.claim, model.now)
+        if model.now < expiring < NEVER:
+            model.events.schedule_at(expiring, partial(self.enqueue_when_due, node))
 
     def _expire(self, node: SimulatedNode) -> None:
         """Simulate Karpenter expiring and replacing a node that has reached its ``expireAfter`` age."""

@@ -161,9 +161,10 @@ class Situation(PoolSituation):
         """The rotations that the NodePool has ahead of it, as far as the NodeClaims show them."""
         ready = (c for c in self.obs.claims if c.ready and not isinstance(c.state, Malformed))
         claims = [claim for claim in ready if claim.node_name not in self._opted_out]
-        if len(claims) == len(self.obs.claims):
+        for_max_age = self.policy.max_age is not None
+        if len(claims) == len(self.obs.claims) and not for_max_age:
             return self.whole_backlog
-        return backlog_of(self.timetable, claims, self.now)
+        return backlog_of(self.timetable, claims, self.now, for_max_age=for_max_age)
 
     @property
     def plans_ahead(self) -> bool:

@@ -15,10 +15,15 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Jobs, OnLastChance, Policy
 from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts, latest_starts
-from hooks.rotation.policy.due import is_requested, order_key, rotates_for_drift
+from hooks.rotation.policy.due import OrderKey, is_requested, order_key, rotates_for_drift
 from hooks.rotation.policy.last_chance import Queued, last_chances, time_in_lane
 from hooks.rotation.policy.loads import shared_workloads
-from hooks.rotation.policy.schedule import deadline, expected_rotation_time, failure_pause
+from hooks.rotation.policy.schedule import (
+    deadline,
+    expected_rotation_time,
+    failure_pause,
+    overdue_from,
+)
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.windows import DAY, HORIZON, OpenTime
 
@@ -37,6 +42,8 @@ class Backlog:
     forced: Mapping[str, datetime] = field(default_factory=dict)
     """The last chance of each node with a Pod that can never be evicted. Such a node starts no earlier."""
     has_loads: bool = False
+    for_max_age: bool = False
+    """Whether the nodes are to be rotated before ``maxAge``. Otherwise only their expiry counts."""
     _turns_by_times: dict[object, dict[str, datetime]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -50,7 +57,7 @@ class Backlog:
     @lazy
     def time(self) -> OpenTime:
         """The open periods from the first free lane up to the first window after the last deadline."""
-        last = add_clamped(self.at_stake[-1].expiry if self.at_stake else self.now, 8 * DAY)
+        last = add_clamped(max((each.expiry for each in self.at_stake), default=self.now), 8 * DAY)
         return OpenTime(self.timetable.calendar.between(min(self.lanes).at, last))
 
     @lazy
@@ -91,6 +98,8 @@ class Backlog:
         """The time from which a rotation would save each node. Nodes that cannot be saved are left out."""
         calendar = self.timetable.calendar
         lifetime = self.timetable.schedule.expire_after
+        if self.for_max_age:
+            lifetime = self.timetable.planned_life
         free = min(self.lanes).at
         times = {}
         longest = self.timetable.schedule.max_rotation_time
@@ -228,16 +237,22 @@ def _with_evictable_marked(loads: Sequence[Queued]) -> list[Queued]:
     return marked
 
 
-def backlog_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -> Backlog:
+def backlog_of(
+    timetable: Timetable, claims: Sequence[Claim], now: datetime, *, for_max_age: bool = False
+) -> Backlog:
     """Return the backlog of a NodePool that has the given NodeClaims."""
     policy = timetable.policy
     pool = timetable.pool
-    builder = DemandBuilder(timetable, now)
+    builder = DemandBuilder(timetable, now, for_max_age=for_max_age)
     anchors = {lane.anchor for lane in pool.lanes}
     rotating = {claim.name: claim for claim in claims if claim.name in anchors}
-    waiting = sorted((c for c in claims if not c.deleting and c.name not in anchors), key=order_key)
+    waiting = sorted(
+        (c for c in claims if not c.deleting and c.name not in anchors), key=builder.order
+    )
     demands = paced_by_jobs(policy, [builder.build(claim) for claim in waiting])
-    return Backlog(timetable, now, demands, free_lanes(policy, pool, rotating, now))
+    return Backlog(
+        timetable, now, demands, free_lanes(policy, pool, rotating, now), for_max_age=for_max_age
+    )
 
 
 def free_lanes(
@@ -276,19 +291,36 @@ def paced_by_jobs(policy: Policy, demands: list[Demand]) -> list[Demand]:
 class DemandBuilder:
     """Works out when the rotation of a NodeClaim may start, when it must start, and how long it takes."""
 
-    def __init__(self, timetable: Timetable, now: datetime) -> None:
+    def __init__(self, timetable: Timetable, now: datetime, *, for_max_age: bool = False) -> None:
         self._timetable = timetable
+        self._for_max_age = for_max_age
+        self._next_open = timetable.calendar.first_open(now)
         self._now = now
         self._last_closing = timetable.calendar.last_closing(now)
         self._for_drift = rotates_for_drift(timetable.policy, timetable.pool)
         self._before_expiry = -time_to_delete(timetable.policy)
         self._lane_time = cache(partial(_lane_time, timetable.policy))
 
+    def order(self, claim: Claim) -> tuple[datetime, OrderKey]:
+        """Return the key that sorts NodeClaims into the order of rotation."""
+        return min(deadline(claim) or NEVER, self._overdue_from(claim)), order_key(claim)
+
+    def is_outdated(self, demand: Demand) -> bool:
+        """Return whether an earlier demand may aim at a ``maxAge`` that can no longer be kept."""
+        return self._for_max_age and demand.latest < self._next_open
+
+    def _overdue_from(self, claim: Claim) -> datetime:
+        return overdue_from(self._timetable.policy, claim) if self._for_max_age else NEVER
+
     def build(self, claim: Claim) -> Demand:
         """Return the demand of one NodeClaim."""
         timetable = self._timetable
         now = self._now
         expiry = deadline(claim) or NEVER
+        overdue = self._overdue_from(claim)
+        # A node that will be overdue in any case still has to be rotated before it expires.
+        if overdue < NEVER and self._next_open <= add_clamped(overdue, self._before_expiry):
+            expiry = overdue
         retry = now
         if claim.failed_at or timetable.pool.returns.moves:
             retry = max(now, timetable.next_attempt(claim).until)

@@ -22,6 +22,8 @@ from hooks.rotation.policy.windows import OpenTime
 class Priority(IntEnum):
     """The groups in which due nodes are rotated. Within a group, the node that expires first comes first."""
 
+    EXPIRING = -1
+    """Under ``maxAge``, the nodes that are also due for their expiry. An overdue node must not delay them."""
     NORMAL = 0
     DRIFTED = 1
     TOO_LATE = 2
@@ -39,6 +41,7 @@ class Demand:
     due: datetime = NEVER
     """The time from which the rotation may start."""
     expiry: datetime = NEVER
+    """When the node expires. In a plan for ``maxAge``, when it reaches that age, if that can be avoided."""
     drift_due: datetime = NEVER
     """The time from which drift lets the rotation start, after all nodes that are due for another reason."""
     earliest: datetime = ALWAYS

@@ -7,7 +7,7 @@ results.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
@@ -54,7 +54,11 @@ class Schedule(WindowFigures):
     """The ``expireAfter`` of the NodePool's template, or None if it is ``Never``, unset or invalid."""
     # Negative if expireAfter is too short. None if nodes never expire and ageThreshold is auto.
     age_threshold: timedelta | None
-    """The youngest age at which a node is rotated, or None if nodes are not rotated by age."""
+    """The youngest age at which a node is due without ``maxAge``, or None if it never is."""
+    max_age_threshold: timedelta | None = None
+    """The youngest age at which ``maxAge`` makes a node due, or None if it does not precede the expiry."""
+    windows_in_reserve: int = 0
+    """The fewest usable windows that a node has between ``maxAge`` and its expiry."""
     chances: int | None
     """The number of maintenance windows that each node is guaranteed between becoming due and expiring.
 
@@ -70,6 +74,12 @@ class Schedule(WindowFigures):
     stretch: timedelta = field(default=ZERO, compare=False)
     """The open time that counts as one window if the windows never close."""
 
+    @property
+    def due_age(self) -> timedelta | None:
+        """The youngest age at which a node is due, or None if nodes are not rotated by age."""
+        ages = (self.age_threshold, self.max_age_threshold)
+        return min((age for age in ages if age is not None), default=None)
+
 
 def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     """Compute the age at which the NodePool's nodes are rotated, and how many rotations fit in a window."""
@@ -84,12 +94,15 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
     stretch = min(max_duration, _MAX_STRETCH) if policy.by_calendar else max_duration
 
     def wait_for(windows: int) -> timedelta:
-        if policy.by_calendar and figures.continuous:
+        if figures.continuous:
             return multiply_duration(windows + 1, stretch)
-        exact = policy.by_calendar and longest_wait(policy.windows, now.toordinal(), windows)
+        exact = longest_wait(policy.windows, now.toordinal(), windows)
         return exact or multiply_duration(windows, figures.period)
 
-    window_lead = wait_for(policy.chances)
+    if policy.by_calendar:
+        window_lead = wait_for(policy.chances)
+    else:
+        window_lead = multiply_duration(policy.chances, figures.period)
     threshold = policy.age_threshold
     chances = None
     in_life = 0
@@ -103,6 +116,15 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
             chances = min(in_life, policy.chances)
         elif figures.period:
             chances = (usable - age) // figures.period
+    max_age = effective_max_age(policy, expire_after)
+    max_age_threshold = None
+    in_reserve = 0
+    if max_age is not None:
+        max_age_threshold = max(max_age - max_duration - wait_for(1), ZERO)
+        if expire_after is not None and chances is not None:
+            in_reserve = bisect_right(_WINDOW_COUNTS, expire_after - max_age, key=wait_for)
+            # The last window before maxAge counts too, unless some nodes have none.
+            chances = max(chances, in_reserve + 1 if max_age_threshold else in_reserve)
     return Schedule(
         period=figures.period,
         shortest=figures.shortest,
@@ -115,6 +137,8 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         start_interval=start_interval,
         expire_after=expire_after,
         age_threshold=threshold,
+        max_age_threshold=max_age_threshold,
+        windows_in_reserve=in_reserve,
         chances=chances,
         capacity=-(-figures.shortest // start_interval) * policy.parallelism,
         lanes=policy.parallelism,
@@ -193,6 +217,23 @@ def deadline(claim: Claim) -> datetime | None:
     """
     lifetime = claim.expire_after
     return add_clamped(claim.created, lifetime) if isinstance(lifetime, timedelta) else None
+
+
+def effective_max_age(policy: Policy, expire_after: ParsedDuration) -> timedelta | None:
+    """Return the policy's ``maxAge``, or None if it is unset or a node with this lifetime expires by then."""
+    lifetime = duration_or_none(expire_after)
+    if policy.max_age is None or (lifetime is not None and lifetime <= policy.max_age):
+        return None
+    return policy.max_age
+
+
+def overdue_from(policy: Policy, claim: Claim) -> datetime:
+    """Return when the node reaches ``maxAge``, or NEVER if there is none or the node expires by then.
+
+    Unlike :func:`deadline`, this time justifies no harm, so no last chance may be derived from it.
+    """
+    max_age = effective_max_age(policy, claim.expire_after)
+    return NEVER if max_age is None else add_clamped(claim.created, max_age)
 
 
 def drift_deadline(policy: Policy, claim: Claim) -> datetime:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from hooks.lazy import lazy
 from hooks.rotation.model.durations import ALWAYS, NEVER, SECOND, add_clamped
@@ -22,7 +22,9 @@ from hooks.rotation.policy.schedule import (
     compute_schedule,
     deadline,
     drift_deadline,
+    effective_max_age,
     max_rotation_time,
+    overdue_from,
 )
 from hooks.rotation.policy.waits import (
     NO_WAIT,
@@ -50,6 +52,7 @@ class Timetable:
         self._today = today
         self.schedule = compute_schedule(policy, pool, today)
         self._due: dict[object, tuple[datetime, datetime, datetime]] = {}
+        self._due_for_max_age: dict[object, datetime] = {}
 
     @lazy
     def calendar(self) -> Calendar:
@@ -122,6 +125,34 @@ class Timetable:
 
     def due_at(self, claim: Claim, now: datetime) -> datetime:
         """Return the time from which the node is due for its age, or NEVER."""
+        due = self.due_without_max_age(claim, now)
+        if self.policy.max_age is None:
+            return due
+        key = claim.created, claim.expire_after, claim.termination_grace_period
+        if (limited := self._due_for_max_age.get(key)) is None:
+            limited = self._due_for_max_age[key] = self._due_time_for_max_age(claim)
+        return min(due, limited)
+
+    def _due_time_for_max_age(self, claim: Claim) -> datetime:
+        """Return the time from which only the node's last window before ``maxAge`` is left, or NEVER."""
+        overdue = overdue_from(self.policy, claim)
+        if overdue == NEVER:
+            return NEVER
+        last = add_clamped(overdue, -max_rotation_time(self.policy, claim.termination_grace_period))
+        if last >= self.calendar.end:
+            return add_clamped(last, -self.schedule.period)
+        # A node is never due in the window of its creation, however short maxAge is.
+        gains = self._gains_from(claim, last, self.planned_life)
+        return max(self.calendar.few_left_from(last, 1), gains)
+
+    @lazy
+    def planned_life(self) -> timedelta | None:
+        """The age that a new node should not exceed: ``maxAge`` or ``expireAfter``, whichever is less."""
+        expire_after = self.schedule.expire_after
+        return effective_max_age(self.policy, expire_after) or expire_after
+
+    def due_without_max_age(self, claim: Claim, now: datetime) -> datetime:
+        """Return the time from which the node is due for its expiry or a fixed ``ageThreshold``, or NEVER."""
         key = claim.created, claim.expire_after, claim.termination_grace_period
         if (times := self._due.get(key)) is None:
             times = self._due[key] = self._due_times(claim)
@@ -141,12 +172,14 @@ class Timetable:
             )
         if last >= calendar.end:
             return usual, usual, ALWAYS
+        life = self.schedule.expire_after
         # If the windows never close, the formula already waits until the last minutes.
         if policy.is_auto and not self.schedule.continuous:
-            usual = max(usual, self._gains_from(claim, last))
+            usual = max(usual, self._gains_from(claim, last, life))
         if not (policy.by_calendar or calendar.exclusions):
             return usual, usual, ALWAYS
-        counted = max(calendar.few_left_from(last, policy.chances), self._gains_from(claim, last))
+        gains = self._gains_from(claim, last, life)
+        counted = max(calendar.few_left_from(last, policy.chances), gains)
         if policy.by_calendar:
             return counted, counted, ALWAYS
         # Neither the formula nor a fixed age knows that an exclusion takes windows away.
@@ -154,10 +187,12 @@ class Timetable:
         end = calendar.exclusions[begun - 1].end if begun else ALWAYS
         return usual, min(usual, counted) if counted < end else usual, end
 
-    def _gains_from(self, claim: Claim, last: datetime) -> datetime:
-        """Return the time from which the successor gets a later last window, or the node cannot wait."""
+    def _gains_from(self, claim: Claim, last: datetime, life: timedelta | None) -> datetime:
+        """Return the time from which the successor gets a later last window, or the node cannot wait.
+
+        ``life`` is the age that the successor should not exceed.
+        """
         calendar = self.calendar
-        life = self.schedule.expire_after
         grown = calendar.window_over(claim.created)
         if life is None:
             return grown

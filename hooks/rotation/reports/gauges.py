@@ -85,7 +85,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         conflict=any(fatal_findings_of_policy(policy)),
         candidates=eligible,
         window_active=open_occurrence(policy.windows, now) is not None,
-        age_threshold=schedule.age_threshold or ZERO,
+        age_threshold=schedule.due_age or ZERO,
         chances=schedule.chances or 0,
         capacity=schedule.capacity,
         expected_rotation_time=schedule.expected_rotation_time,

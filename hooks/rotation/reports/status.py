@@ -193,7 +193,7 @@ def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> P
     )
     return replace(
         status,
-        age_threshold=schedule.age_threshold,
+        age_threshold=schedule.due_age,
         capacity=schedule.capacity,
         findings=tuple(finding.code for finding in pool_findings),
         halted=halt_of(pool, policy) is not None,

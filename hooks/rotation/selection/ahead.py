@@ -12,12 +12,14 @@ from hooks.rotation.checks.hazards import HAZARD_REASONS
 from hooks.rotation.checks.node_checks import claim_is_due
 from hooks.rotation.checks.start import CLAIM_CHECKS, claim_blocker
 from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import LIST_LIMIT, Reader
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.ahead import is_too_late
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import is_due, is_due_without_drift
+from hooks.rotation.policy.schedule import overdue_from
 
 _RESERVE_CHECKS: Final = tuple(check for check in CLAIM_CHECKS if check.run is not claim_is_due)
 
@@ -28,11 +30,23 @@ def priority_of(situation: Situation, claim: Claim) -> Priority:
     now = situation.now
     if is_too_late(policy, claim, now):
         return Priority.TOO_LATE
+    if policy.max_age is not None and _is_due_for_expiry(situation, claim):
+        return Priority.EXPIRING
     drifted = claim.drifted and not is_due_without_drift(situation.timetable, claim, now)
     return (
         Priority.DRIFTED
         if drifted and not situation.ahead.is_due(claim.name, now)
         else Priority.NORMAL
+    )
+
+
+def _is_due_for_expiry(situation: Situation, claim: Claim) -> bool:
+    now = situation.now
+    if situation.timetable.due_without_max_age(claim, now) <= now:
+        return True
+    # A node that expires before maxAge is rotated early only for the sake of an expiry.
+    return (
+        situation.ahead.is_due(claim.name, now) and overdue_from(situation.policy, claim) == NEVER
     )
 
 

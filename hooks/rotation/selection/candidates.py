@@ -16,6 +16,7 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.capacity import Priority
 from hooks.rotation.policy.due import OrderKey, is_due, order_key
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
+from hooks.rotation.policy.schedule import overdue_from
 from hooks.rotation.policy.timetable import last_start
 from hooks.rotation.policy.waits import backoff_end
 from hooks.rotation.selection.ahead import priority_of
@@ -77,15 +78,18 @@ def is_pressed_for_time(situation: Situation) -> bool:
 
 
 def queue_key(situation: Situation, claim: Claim) -> QueueKey:
-    """Return the key by which the queue is sorted: by priority, and then the earliest expiry first."""
+    """Return the key by which the queue is sorted: by priority, and then by expiry or ``maxAge``."""
     policy = situation.policy
     order = order_key(claim)
     failed_at = claim.failed_at
-    urgent_by = NEVER if order[0] else situation.ahead.urgency.get(claim.name, order[1])
+    priority = priority_of(situation, claim)
+    urgent_by = situation.ahead.urgency.get(claim.name, NEVER if order[0] else order[1])
+    if priority is not Priority.EXPIRING:
+        urgent_by = min(urgent_by, overdue_from(policy, claim))
     if not isinstance(failed_at, datetime) or backoff_end(policy, claim) <= max(
         situation.now, situation.timetable.next_attempt(claim).until
     ):
-        return priority_of(situation, claim), urgent_by, ALWAYS, order
+        return priority, urgent_by, ALWAYS, order
     # The last window has cut the back-off short. A node that fails again and again must not use up that
     # window, so it lets the nodes with the same last window go first.
     calendar = situation.timetable.calendar
@@ -95,7 +99,7 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     )
     later = calendar.next_usable(calendar.window_over(tried))
     urgent_by = add_clamped(later, situation.schedule.max_rotation_time - SECOND)
-    return priority_of(situation, claim), urgent_by, failed_at, order
+    return priority, urgent_by, failed_at, order
 
 
 def _blocker(situation: Situation, claim: Claim) -> StartBlocker | None:

@@ -17,7 +17,7 @@ from hooks.rotation.model.lane import Lane, working_lanes
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.policy.backlog import DemandBuilder
-from hooks.rotation.policy.capacity import Demand, FreeLane, earliest_starts
+from hooks.rotation.policy.capacity import Demand, FreeLane, Priority, earliest_starts
 from hooks.rotation.policy.windows import OpenTime
 from hooks.rotation.selection.candidates import queue_key
 
@@ -58,9 +58,12 @@ class Turns:
     def _demands(self) -> list[Demand]:
         claims = self._obs.claims if self._time.periods else ()
         found = [demand for claim in claims if (demand := self._demand(claim)) is not None]
-        return sorted(
-            found, key=lambda demand: queue_key(self._situation, self._claims[demand.name])[1:]
-        )
+        return sorted(found, key=self._order)
+
+    def _order(self, demand: Demand) -> tuple[bool, object]:
+        # The schedule itself puts Drifted nodes and those that are too late behind the others.
+        key = queue_key(self._situation, self._claims[demand.name])
+        return key[0] is not Priority.EXPIRING, key[1:]
 
     def _demand(self, claim: Claim) -> Demand | None:
         """Return what the NodeClaim's rotation needs, or None if the rotation cannot start by ``until``."""
