@@ -7,11 +7,13 @@ The set-up also pauses consolidation around the windows, which :mod:`forecast.co
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import Final
 
 from hooks import names
-from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
+from hooks.rotation.policy.windows import Windows, longest_wait, window_figures
 
 RECOMMENDED_POLICY: Final = replace(
     DEFAULT_POLICY,
@@ -19,13 +21,33 @@ RECOMMENDED_POLICY: Final = replace(
     by_calendar=True,
     rotate_ahead=True,
     rotate_drifted=True,
+    drift_soak=timedelta(hours=20),
+    drift_deadline=timedelta(hours=168),
     # A node that fell back to on-demand can then be replaced by a spot node, as it is after an expiry.
     required=tuple(key for key in DEFAULT_POLICY.required if key != names.CAPACITY_TYPE_LABEL),
 )
-"""The settings of the recommended RotationPolicy. It has no name, selector or windows."""
+"""The settings of the recommended RotationPolicy. It has no name, selector, windows or ``maxAge``."""
 DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": ["Drifted"]}
 """The NodePool disruption budget that leaves Drifted nodes to noderotation."""
 CHART_VALUES: Final = MappingProxyType(
     {"moveFirst.enabled": True, "drain.enabled": True, "drain.protectLastReplica": True}
 )
 """The Helm values that allow moves, and that install the graceful drain."""
+_MIN_RESERVE: Final = timedelta(days=7)
+_WINDOWS_IN_RESERVE: Final = 2
+_LONGEST_WAIT_FOR_SOAK: Final = timedelta(days=3, hours=1)
+"""Three days, and the hour that the end of daylight saving time adds."""
+
+
+def recommended_policy(windows: Windows, now: datetime) -> Policy:
+    """Return the recommended policy for these windows, which has no soak if the windows are rare."""
+    policy = replace(RECOMMENDED_POLICY, windows=windows)
+    if window_figures(windows, now).period > _LONGEST_WAIT_FOR_SOAK:
+        return replace(policy, drift_soak=None)
+    return policy
+
+
+def recommended_reserve(windows: Windows, now: datetime) -> timedelta:
+    """Return by how much ``expireAfter`` should exceed ``maxAge``: a week, and at least two windows."""
+    two_windows = longest_wait(windows, now.toordinal(), _WINDOWS_IN_RESERVE)
+    return max(_MIN_RESERVE, two_windows or _MIN_RESERVE)

@@ -18,7 +18,7 @@ from tests.forecast.dumps import Object, node, policy, pool, run
 from tests.forecast.test_suggest import suggested
 from tests.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
-from tests.twin.clusters import Group
+from tests.twin.clusters import DAY, Group, go
 from tests.twin.drawing import draw_cluster, group_of
 
 START = "docs/getting-started.md"
@@ -93,7 +93,11 @@ def test_suggest_starts_from_it() -> None:
 def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     cluster = draw_cluster(seed)
     assert group_of(seed) is group
-    assert cluster.features == RECOMMENDED_SPEC
+    expected = RECOMMENDED_SPEC | {"maxAge": go(cluster.lifetime)}
+    if cluster.longest_wait > 3 * DAY:
+        expected["drift"] = {"deadline": "168h"}
+    assert cluster.features == expected
+    assert cluster.reserve == 7 * DAY
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
     assert cluster.pauses_consolidation
     measurements = (ROOT / "docs" / "measurements.md").read_text()

@@ -20,7 +20,7 @@ from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import draw_cluster, group_of, is_large
 from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
 from tests.twin.measures import ROTATED, explained_outages, missed_targets
-from tests.twin.playing import play
+from tests.twin.playing import play_all
 from tests.twin.report import report
 from tests.twin.results import Result, read_results, result_of, sums
 from tests.twin.timeline import Drain, Timeline
@@ -33,7 +33,7 @@ _FEWEST_TO_COMPARE = 100
 
 def _judge(variant: Variant, seed: int, *, exact: bool, story: bool) -> Result:
     cluster = variant.applied_to(draw_cluster(seed))
-    runs = {setup: play(cluster, setup, exact=exact) for setup in Setup}
+    runs = play_all(cluster, exact=exact)
     if story:
         stories = (f"{setup.value}:\n{_story(run)}" for setup, run in runs.items())
         click.echo("\n".join((str(cluster), *stories)))
@@ -133,7 +133,7 @@ def _problems(results: Sequence[Result]) -> list[str]:
     "--reserve",
     type=click.IntRange(0),
     default=0,
-    help="Add so many days to noderotation's expireAfter, and rotate at a fixed ageThreshold.",
+    help="Add so many days to noderotation's expireAfter, and use a fixed ageThreshold, not maxAge.",
 )
 @click.option("--exact", is_flag=True, help="Delay no resync. A cluster then takes minutes.")
 @click.option("--story", is_flag=True, help="Print what happened in each cluster.")
@@ -161,7 +161,8 @@ def main(
     else:
         wanted = (seed for seed in count(first) if group in {None, group_of(seed).value})
         seeds = list(islice(wanted, rotations or clusters))
-        variant = Variant(flags.pop("move_first"), reserve, flags.pop("recommended"))
+        recommended = flags.pop("recommended")
+        variant = Variant(flags.pop("move_first"), reserve, recommended, max_age=recommended)
         name = "-".join(filter(None, (group, variant.name)))
         results = _run(partial(_judge, variant, **flags), seeds, rotations, jobs, name)
     click.echo("\n".join((*report(results), "")))

@@ -102,6 +102,27 @@ class Cluster:
         return int(delay.removesuffix("m")) * MINUTE * (self.features.get("strategy") != "Recreate")
 
     @property
+    def expire_after(self) -> timedelta:
+        return self.lifetime + self.reserve
+
+    @property
+    def has_max_age(self) -> bool:
+        """Whether the policy has ``lifetime`` as its ``maxAge``."""
+        return "maxAge" in self.features
+
+    @property
+    def drift_deadline(self) -> timedelta | None:
+        hours = self.features.get("drift", {}).get("deadline")
+        if hours is None or not self.features.get("rotateDrifted"):
+            return None
+        return int(hours.removesuffix("h")) * HOUR
+
+    @property
+    def maintenance_window(self) -> Object:
+        start, end = (f"{hour:02}:00" for hour in self.hours)
+        return {"timezone": "UTC", "days": list(self.days), "start": start, "end": end}
+
+    @property
     def end(self) -> datetime:
         return MONDAY + self.duration
 
@@ -114,7 +135,7 @@ class Cluster:
     @cached_property
     def windows(self) -> list[Period]:
         """The windows that are not excluded, until the last node's expiry. Exclusions are whole days."""
-        days = (MONDAY + n * DAY for n in range((self.duration + self.lifetime).days + 2))
+        days = (MONDAY + n * DAY for n in range((self.duration + self.expire_after).days + 2))
         return [
             Period(day + self.hours[0] * HOUR, day + self.hours[1] * HOUR)
             for day in days

@@ -97,7 +97,7 @@ def draw_cluster(seed: int) -> Cluster:
             graceful_drain=graceful_drain,
             protect_last_replica=graceful_drain and lot.random() < 0.7,
         )
-    return Variant(recommended=True).applied_to(cluster)
+    return Variant(recommended=True, max_age=True).applied_to(cluster)
 
 
 def _draw_ordinary(lot: _Lot) -> Cluster:

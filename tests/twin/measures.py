@@ -20,6 +20,7 @@ ROTATED, BY_HAND = "Rotated nodes", "Nodes deleted by hand"
 BRIEF_OUTAGE = "Seconds in outages under an hour"
 EVICTIONS, NODE_HOURS = "Evictions", "Node-hours"
 RETURNS = "Moves that went back"
+OVER_MAX_AGE = "Node-hours over maxAge"
 OUTAGE_BY_CAUSE = {cause: f"Seconds in outages that began with {cause.value}" for cause in Cause}
 
 
@@ -96,6 +97,16 @@ def _was_replaced(drain: Drain) -> bool:
     return drain.rotated or drain.expired or drain.drifted or drain.by_hand
 
 
+def _hours_over_max_age(run: Timeline) -> float:
+    """Return for how long nodes were older than the cluster's lifetime before their drains began."""
+    hours = 0.0
+    for life in run.lives("NodeClaim"):
+        deleted = life.first(is_terminating)
+        end = run.end_of(life) if deleted is None else deleted.at
+        hours += max((end - life[0].at - run.cluster.lifetime) / HOUR, 0)
+    return hours
+
+
 def measure(run: Timeline) -> Counter[str]:
     down = list(explained_outages(run))
     seconds = [outage.seconds for outage in down]
@@ -118,6 +129,7 @@ def measure(run: Timeline) -> Counter[str]:
             BY_HAND: sum(drain.by_hand for drain in run.drains),
             EVICTIONS: len(run.stops),
             NODE_HOURS: round(hours),
+            OVER_MAX_AGE: round(_hours_over_max_age(run)),
             RETURNS: sum(move.returned is not None for move in run.moves),
             **by_cause,
         }

@@ -21,7 +21,7 @@ from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from simulator.cluster.controller import Pace
 from simulator.cluster.karpenter.disruption.loops import END_LOOPS
-from simulator.cluster.objects import annotations_of
+from simulator.cluster.objects import annotations_of, is_terminating
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
 from tests.scenarios.manifests import Shape, node_class, node_pool
@@ -53,9 +53,8 @@ def play(
     make_stage: Callable[[Cluster], TwinStage] | None = None,
 ) -> Timeline:
     """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
-    if setup is Setup.NODEROTATION:
-        lifetime = cluster.lifetime + cluster.reserve
-        cluster = replace(cluster, lifetime=lifetime, reserve=timedelta(0))
+    if setup is not Setup.NODEROTATION:
+        cluster = replace(cluster, reserve=timedelta(0))
     with (make_stage or TwinStage)(cluster) as stage, ExitStack() as stack:
         stage.cluster.clock.advance_to(MONDAY)
         for pool in cluster.pools:
@@ -71,7 +70,38 @@ def play(
         for arrival in cluster.arrivals:
             stage.cluster.at(MONDAY + arrival.after, partial(stage.begin, arrival))
         stage.run_until(cluster.end, exact=exact)
+        if setup is Setup.NODEROTATION and cluster.has_max_age:
+            cluster = _run_until_overdue_nodes_end(stage, cluster, exact=exact)
         return stage.timeline(cluster)
+
+
+def play_all(cluster: Cluster, *, exact: bool = False) -> dict[Setup, Timeline]:
+    """Return the histories of all set-ups. They last as long as the run with noderotation."""
+    ours = play(cluster, exact=exact)
+    others = (setup for setup in Setup if setup is not Setup.NODEROTATION)
+    return {Setup.NODEROTATION: ours} | {e: play(ours.cluster, e, exact=exact) for e in others}
+
+
+def _run_until_overdue_nodes_end(stage: TwinStage, cluster: Cluster, *, exact: bool) -> Cluster:
+    """Prolong the run until the nodes that are now past ``maxAge`` are drained, and return its cluster.
+
+    Otherwise an outage that the reserve only postpones could fall after the end of the run.
+    """
+    created_by = cluster.end - cluster.lifetime
+
+    def has_overdue_node() -> bool:
+        claims = stage.api.find("NodeClaim")
+        return any(time_of(each) <= created_by and not is_terminating(each) for each in claims)
+
+    def prolonged_by(span: timedelta) -> Cluster:
+        stage.run_until(cluster.end + span, exact=exact)
+        return replace(cluster, duration=cluster.duration + span)
+
+    if not has_overdue_node():
+        return cluster
+    while has_overdue_node() and cluster.end - cluster.expire_after <= created_by:
+        cluster = prolonged_by(6 * HOUR)
+    return prolonged_by((cluster.grace or HOUR) + 2 * HOUR)
 
 
 class TwinStage(DirectStage):
@@ -182,7 +212,7 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
     elif setup is Setup.ALONE:
         lifetime, drift_budgets = go(cluster.lifetime), []
     else:
-        lifetime, drift_budgets = go(cluster.lifetime), [DRIFT_BUDGET]
+        lifetime, drift_budgets = go(cluster.expire_after), [DRIFT_BUDGET]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
     pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
@@ -207,9 +237,8 @@ def _pause_budgets(cluster: Cluster, pool: Object) -> Sequence[Object]:
 
 
 def _policy(cluster: Cluster) -> Object:
-    start, end = (f"{hour:02}:00" for hour in cluster.hours)
-    window = {"timezone": "UTC", "days": list(cluster.days), "start": start, "end": end}
-    spec = {"nodePoolSelector": {}, "maintenanceWindows": [window], **cluster.features}
+    windows = [cluster.maintenance_window]
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": windows, **cluster.features}
     if excluded := cluster.exclusion:
         spec["exclusions"] = [{"start": stamp(excluded.start), "end": stamp(excluded.end)}]
     return {

@@ -22,6 +22,7 @@ from tests.twin.measures import (
     NODE_HOURS,
     OUTAGE,
     OUTAGE_BY_CAUSE,
+    OVER_MAX_AGE,
     REPLACED,
     RETURNS,
 )
@@ -48,11 +49,12 @@ _OCCURRENCES: dict[str, tuple[str, Callable[[float], bool]]] = {
     "A page while nothing was down": (NEEDLESS_PAGES, bool),
     "A command that a person had to run": (COMMANDS, bool),
     "An expired node": (EXPIRED, bool),
+    "A node over maxAge": (OVER_MAX_AGE, bool),
     "A forced Pod": (FORCED, bool),
     "A killed Job": (KILLED, bool),
 }
 _SUMS = (BY_DAY, PAGES, NEEDLESS_PAGES, ALERT_HOURS, COMMANDS, BY_HAND)
-_SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, REPLACED, SPARE, NODE_HOURS)
+_SUMS_OF_NODES_AND_PODS = (KILLED, FORCED, EXPIRED, OVER_MAX_AGE, REPLACED, SPARE, NODE_HOURS)
 _OUTLIERS = 3
 _NOTICEABLE = {OUTAGE: 60, KILLED: 1, FORCED: 1}
 """A workload is worse off if one of its measures is higher by this much."""

@@ -24,11 +24,21 @@ from tests.twin.clusters import (
     Setup,
 )
 from tests.twin.drawing import draw_cluster, group_of
-from tests.twin.measures import BY_DAY, BY_HAND, EXPIRED, OUTAGE, REPLACED, outages
-from tests.twin.playing import play
+from tests.twin.measures import (
+    BY_DAY,
+    BY_HAND,
+    EXPIRED,
+    OUTAGE,
+    OVER_MAX_AGE,
+    REPLACED,
+    measure,
+    outages,
+)
+from tests.twin.playing import play, play_all
 from tests.twin.situations import app, counts, singles
 from tests.twin.timeline import Timeline, pool_of
 from tests.twin.variants import Variant
+from tests.twin.verdict import breaches
 
 BRIEF = Cluster((), duration=6 * DAY, lifetime=4 * DAY, days=EVERY_DAY)
 
@@ -132,3 +142,21 @@ def test_the_groups_have_what_the_docs_say() -> None:
     assert 0.4 < mean(each == "MoveFirst" for each in strategies) < 0.6
     apps = [each.name for cluster in members[Group.ORDINARY] for each in cluster.arrivals[:-1]]
     assert 0.04 < mean(not name.startswith("seasoned") for name in apps) < 0.07
+
+
+def test_a_run_lasts_until_the_nodes_that_are_past_max_age_have_expired() -> None:
+    pinned = replace(BRIEF, arrivals=[app(catalogue.local_volume)], duration=5 * DAY)
+    cluster = Variant(recommended=True, max_age=True).applied_to(pinned)
+    runs = play_all(replace(cluster, reserve=2 * DAY))
+    assert {run.cluster.end for run in runs.values()} == {MONDAY + 6 * DAY + 21 * HOUR}
+    ours = runs[Setup.NODEROTATION]
+    assert (measure(ours)[EXPIRED], measure(ours)[OVER_MAX_AGE]) == (1, 48)
+    assert measure(runs[Setup.ALONE])[OVER_MAX_AGE] == 0
+
+
+@pytest.mark.parametrize(("suspend", "rules"), [(False, set()), (True, {"overdue", "expired"})])
+def test_the_verdict_notices_a_healthy_node_past_max_age(suspend: bool, rules: set[str]) -> None:
+    healthy = replace(BRIEF, arrivals=singles(1), duration=5 * DAY)
+    cluster = Variant(recommended=True, max_age=True).applied_to(healthy)
+    run = play(replace(cluster, reserve=2 * DAY, features=cluster.features | {"suspend": suspend}))
+    assert {each.partition(":")[0] for each in breaches(run, run)} == rules

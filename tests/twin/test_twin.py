@@ -25,7 +25,7 @@ from tests.twin.measures import (
     measure,
     missed_targets,
 )
-from tests.twin.playing import play
+from tests.twin.playing import play, play_all
 from tests.twin.results import result_of
 from tests.twin.verdict import breaches
 
@@ -37,7 +37,7 @@ BAD_IMAGE = Arrival("image", partial(incidents.bad_image, repair=9 * DAY), DAY)
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_random_cluster_keeps_the_rules(seed: int) -> None:
     cluster = draw_cluster(seed)
-    result = result_of({setup: play(cluster, setup) for setup in Setup})
+    result = result_of(play_all(cluster))
     assert result.breaches == []
     assert result.value(Setup.NODEROTATION, ROTATED) > 0 == result.value(Setup.ALONE, ROTATED)
 

@@ -367,7 +367,7 @@ class Timeline:
                 node,
                 deleted.at,
                 self.end_of(life),
-                time_of(deleted.obj) + self.cluster.lifetime,
+                time_of(deleted.obj) + self.cluster.expire_after,
                 ours=name_of(deleted.obj) in self._deleted,
                 rotated=name_of(deleted.obj) in self._deleted and not self._was_unused(deleted),
             )

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from forecast.recommended import CHART_VALUES
-from tests.support.recommended import RECOMMENDED_SPEC
-from tests.twin.clusters import DAY, Cluster, go
+from forecast.recommended import CHART_VALUES, recommended_policy, recommended_reserve
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.windows import Windows
+from noderotation.output.suggest.manifest import manifest_of
+from tests.support.recommended import settings_of
+from tests.twin.clusters import DAY, MONDAY, POOL, Cluster, go
 
 
 @dataclass(frozen=True)
@@ -17,6 +21,11 @@ class Variant:
     """By how much noderotation's nodes expire later than those of Karpenter alone."""
     recommended: bool = False
     """Whether every cluster has the recommended set-up, in place of the settings that its seed has drawn."""
+    max_age: bool = False
+    """Whether that set-up includes the lifetime as ``maxAge``, with the recommended reserve after it.
+
+    The random clusters have it. Without it, the nodes of a hand-written cluster expire at its lifetime.
+    """
 
     @property
     def name(self) -> str:
@@ -32,12 +41,19 @@ class Variant:
 
     def applied_to(self, cluster: Cluster) -> Cluster:
         if self.recommended:
+            policy = recommended_policy(_windows_of(cluster), MONDAY)
             cluster = replace(
                 cluster,
-                features=RECOMMENDED_SPEC,
+                features=settings_of(manifest_of(policy)["spec"]),
                 graceful_drain=CHART_VALUES["drain.enabled"],
                 protect_last_replica=CHART_VALUES["drain.protectLastReplica"],
                 pauses_consolidation=True,
+            )
+        if self.max_age:
+            cluster = replace(
+                cluster,
+                features=cluster.features | {"maxAge": go(cluster.lifetime)},
+                reserve=recommended_reserve(_windows_of(cluster), MONDAY),
             )
         if self.move_first:
             features = cluster.features | {"strategy": "MoveFirst"}
@@ -46,11 +62,20 @@ class Variant:
             # A window opens between this age and the age at which Karpenter alone expires the node.
             threshold = go(cluster.lifetime - cluster.longest_wait)
             reserve = self.reserve_days * DAY
+            # A policy cannot have both a fixed ageThreshold and maxAge.
+            features = {key: value for key, value in cluster.features.items() if key != "maxAge"}
             cluster = replace(
                 cluster,
-                features=cluster.features | {"ageThreshold": threshold},
+                features=features | {"ageThreshold": threshold},
                 reserve=reserve,
                 # Otherwise an outage that the reserve only postpones could fall after the end of the run.
                 duration=cluster.duration + reserve,
             )
         return cluster
+
+
+def _windows_of(cluster: Cluster) -> Windows:
+    spec = {"nodePoolSelector": {}, "maintenanceWindows": [cluster.maintenance_window]}
+    policy = parse_policy({"metadata": {"name": POOL}, "spec": spec})
+    assert isinstance(policy, Policy)
+    return policy.windows

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.controllers.conditions import condition_of, is_true
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import (
     Obj,
@@ -54,6 +54,7 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "lost": _lost_volumes(ours),
         "killed": _killed_jobs(ours),
         "expired": _healthy_nodes_that_expired(ours),
+        "overdue": _healthy_nodes_past_max_age(ours),
         "halted": _halts_without_cause(ours),
         "spread": _cost_of_bad_nodes(ours),
         "timing": _untimely_rotations(ours),
@@ -76,7 +77,18 @@ def _last_window(cluster: Cluster, deadline: datetime) -> Period:
 
 
 def _is_last_chance(run: Timeline, drain: Drain) -> bool:
+    if _is_past_drift_deadline(run, drain):
+        return True
     return drain.at >= _last_window(run.cluster, drain.deadline).start
+
+
+def _is_past_drift_deadline(run: Timeline, drain: Drain) -> bool:
+    claim = drain.claim[-1].obj
+    drifted = condition_of(claim, "Drifted")
+    if run.cluster.drift_deadline is None or drifted is None or not is_true(claim, "Drifted"):
+        return False
+    since = datetime.fromisoformat(drifted["lastTransitionTime"])
+    return drain.at >= since + run.cluster.drift_deadline
 
 
 def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
@@ -156,6 +168,38 @@ def _healthy_nodes_that_expired(run: Timeline) -> Iterator[str]:
         free = _time_without_obstacle(run, drain, window)
         if free > (others + 1) * _TURN:
             yield f"{drain} expired, although its Pods were healthy for {free} of its last window"
+
+
+def _healthy_nodes_past_max_age(run: Timeline) -> Iterator[str]:
+    """Yield each node that exceeded ``maxAge``, although its last window before that age was undisturbed."""
+    cluster = run.cluster
+    for drain in run.drains if cluster.has_max_age else ():
+        limit = drain.deadline - cluster.reserve
+        if drain.at <= limit:
+            continue
+        window = _last_window(cluster, limit)
+        if drain.claim[0].at >= window.start or _has_reason_to_wait(run, drain, window):
+            continue
+        rotations = (each for each in run.drains if each.rotated and each.pool == drain.pool)
+        others = sum(window.start <= each.at <= window.end for each in rotations)
+        free = _time_without_obstacle(run, drain, window)
+        if free > (others + 1) * _TURN:
+            yield f"{drain} exceeded maxAge, although its Pods were healthy for {free} of its window"
+
+
+def _has_reason_to_wait(run: Timeline, drain: Drain, window: Period) -> bool:
+    """Return whether the node had an obstacle that a last chance would override, but ``maxAge`` does not."""
+    returns = (each.at for each in run.moves if each.returned and each.pool == drain.pool)
+    if any(window.start - 8 * DAY <= at <= window.end for at in returns):
+        return True
+    for number in range((window.end - window.start) // _SAMPLE + 1):
+        at = window.start + number * _SAMPLE
+        pods = (pod for pod in run.before("Pod", at) if node_of(pod) == drain.node)
+        if any(is_work(pod) and not is_service(pod) for pod in pods):
+            return True
+        if _broken(run, at, drain.pool):
+            return True
+    return False
 
 
 def _time_without_obstacle(run: Timeline, drain: Drain, window: Period) -> timedelta:
@@ -280,14 +324,20 @@ def _untimely_rotations(run: Timeline) -> Iterator[str]:
         )
         if may_follow_drift and is_true(drain.claim[-1].obj, "Drifted"):
             continue
-        own, next_one = (
-            _last_window(cluster, end).start
-            for end in (drain.deadline, drain.at + cluster.lifetime)
-        )
+        ages = [cluster.expire_after]
+        if cluster.has_max_age:
+            ages.append(cluster.lifetime)
         if drain.claim[0].at >= window.start:
             yield f"{drain} was rotated in the window of its creation"
-        elif window.start < own and next_one <= own:
+        elif all(_gains_nothing(cluster, drain, window, age) for age in ages):
             yield f"{drain} was rotated early, although its successor has the same last window"
+
+
+def _gains_nothing(cluster: Cluster, drain: Drain, window: Period, age: timedelta) -> bool:
+    """Return whether the node had a later window before this age, and its successor has no later one."""
+    created = drain.deadline - cluster.expire_after
+    own = _last_window(cluster, created + age).start
+    return window.start < own and _last_window(cluster, drain.at + age).start <= own
 
 
 def _is_harmless_trial(run: Timeline, drain: Drain, started: datetime) -> bool:
