@@ -90,7 +90,7 @@ def _stuck_node_expires(run: Timeline, page: Page) -> bool:
         claim = life[-1].obj
         if claim["spec"]["expireAfter"] == "Never":
             continue
-        is_near = time_of(claim) + run.cluster.lifetime - page.at <= 3 * DAY
+        is_near = time_of(claim) + run.cluster.expire_after - page.at <= 3 * DAY
         if is_near and claim.get("status", {}).get("nodeName") in stuck:
             return True
     return False

@@ -100,7 +100,10 @@ def test_a_harmless_return_wakes_nobody_and_its_warning_leads_to_the_repair() ->
 
 def expiring(*arrivals: Arrival) -> Timeline:
     """Return a run whose nodes are drifted in Tuesday's window, and expire on Saturday at 14:00."""
-    return play(replace(cluster_of(*arrivals, IMAGE), lifetime=5 * DAY, duration=6 * DAY))
+    cluster = cluster_of(*arrivals, IMAGE)
+    features = {key: value for key, value in cluster.features.items() if key != "maxAge"}
+    cluster = replace(cluster, features=features, reserve=timedelta(0))
+    return play(replace(cluster, lifetime=5 * DAY, duration=6 * DAY))
 
 
 @pytest.mark.slow

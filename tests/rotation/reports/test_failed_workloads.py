@@ -18,6 +18,7 @@ from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import NOW, Object, deployment, node, ours, pod, policy, pool
 from tests.rotation.reports.test_missed_windows import refuse
 from tests.rotation.test_ahead import observe
+from tests.telemetry.halts import HALT
 
 WEB = Workload("shop", "Deployment", "web")
 OWN_FAULT = FailedWorkload("web", Cause.WORKLOAD, workload=WEB)
@@ -130,6 +131,13 @@ def test_a_workload_without_a_way_back_is_reported_until_it_has_recovered() -> N
     )
     assert after_drain([WEB], deployment("web"), web()) == ()
     assert after_drain([WEB]) == ()
+
+
+def test_a_halt_reports_its_workloads_itself() -> None:
+    record = Unrecovered((Broken(WEB, "old", NOW),))
+    marks = ours(unrecovered=to_annotation(record), verification_failed=to_annotation(HALT))
+    world = (policy(), pool(marks=marks), deployment("web"), web(ready=False))
+    assert find_troubles(View(*observe("4h", *world))) == ()
 
 
 def test_only_the_latest_workloads_are_read() -> None:
