@@ -1,7 +1,6 @@
 """Ordinary troubles under the recommended set-up, with Karpenter's default consolidation.
 
-Each test asserts the right outcome, and ``docs/limits.md`` describes the known failures. The workloads arrive
-on Monday afternoon, and there is a window every night from 01:00 to 05:00.
+The workloads arrive on Monday afternoon, and there is a window every night from 01:00 to 05:00.
 """
 
 from __future__ import annotations
@@ -152,14 +151,17 @@ TENANT = cluster_of(
     *(each._replace(pool=SECOND_POOL) for each in singles(2, cpu="2400m")),
     app(incidents.broken_tenant, DAY + 11 * HOUR, lasts=2 * DAY),
     app(incidents.new_image, DAY + 12 * HOUR)._replace(pool=SECOND_POOL),
-    until=4 * DAY + 6 * HOUR,
+    until=5 * DAY + 6 * HOUR,
 )
-"""The tenant's image is missing from Tuesday noon to Thursday noon. The run ends after Friday's window."""
+"""The tenant's image is missing from Tuesday noon to Thursday noon. The run ends after Saturday's window."""
 
 
 def test_both_nodepools_are_rotated_in_the_window_after_a_tenant_has_released_its_fix() -> None:
     run = play(TENANT)
-    assert run.moves[0].failed == {"broken-tenant"}
+    assert [move.failed for move in run.moves if move.returned] == [{"broken-tenant"}] * 2
+    # Each NodePool's new image soaks on one node first.
+    on_friday = [each.pool for each in run.drains if each.rotated and each.at.weekday() == 4]
+    assert sorted(on_friday) == sorted(run.cluster.pools)
     assert run.commands == []
     assert unpatched(run) == []
 
