@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any, Literal
 
 from typing_extensions import override
@@ -28,6 +29,11 @@ class Note:
     @override
     def __str__(self) -> str:
         return self.text
+
+
+def as_drifted(claim: Claim, now: datetime) -> Claim:
+    """Return the NodeClaim after Karpenter has marked it as Drifted. An earlier mark keeps its time."""
+    return claim if claim.drifted else replace(claim, drifted=True, drifted_at=now)
 
 
 def pools_lacking_claims(
@@ -64,9 +70,9 @@ class Inputs:
     node_pool_labels: tuple[str, ...] = ()
     """The NodePool of each Node in the files, which shows whether NodeClaims are missing."""
 
-    def with_drift(self, names: Container[str]) -> Inputs:
+    def with_drift(self, names: Container[str], now: datetime) -> Inputs:
         """Return the objects after Karpenter has marked the named NodeClaims as Drifted."""
-        claims = (replace(c, drifted=True) if c.name in names else c for c in self.claims)
+        claims = (as_drifted(c, now) if c.name in names else c for c in self.claims)
         return replace(self, claims=tuple(claims))
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from forecast.inputs import Inputs
+from forecast.inputs import Inputs, as_drifted
 from forecast.model.fleet import Fleet
 from hooks.rotation.model.policy import Policy
 
@@ -23,16 +23,18 @@ class Snapshot:
     # have no valid timestamp.
     newest: datetime | None
 
-    def with_drift(self, names: Collection[str]) -> Snapshot:
+    def with_drift(self, names: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""
         if not names:
             return self
         claims = {
-            name: replace(claim, drifted=True) if name in names else claim
+            name: as_drifted(claim, now) if name in names else claim
             for name, claim in self.fleet.claims.items()
         }
         return replace(
-            self, fleet=replace(self.fleet, claims=claims), inputs=self.inputs.with_drift(names)
+            self,
+            fleet=replace(self.fleet, claims=claims),
+            inputs=self.inputs.with_drift(names, now),
         )
 
     def with_graceful_drain(self, *, protect_last_replica: bool) -> Snapshot:

@@ -152,9 +152,11 @@ class _DriftingPool:
             replaced = bool(claim.disruption or claim.surge_claim) or newest >= start
             self._drain(SimulatedNode(claim, claim.name, None, replaced=replaced), start)
 
-    def _rank(self, node: SimulatedNode) -> tuple[bool, datetime, str]:
+    def _rank(self, node: SimulatedNode) -> tuple[bool, datetime, datetime, str]:
         since = node.claim.drifted_at or node.claim.created
-        return self._moves_from(node) is not None, since, node.claim.name
+        # Of the nodes that the forecast itself marks as Drifted, the oldest is replaced first.
+        tie = node.claim.created if since == self._events.now else since
+        return self._moves_from(node) is not None, since, tie, node.claim.name
 
     def _tenants_of(self, node: SimulatedNode) -> list[Tenant]:
         tenants = self._tenants[node.origin]

@@ -31,6 +31,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import pdb_selects_pod
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.last_chance import Queued, last_chances
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES
 
@@ -213,6 +214,9 @@ class HazardPredictor:
     def _begins(
         self, key: object, queue: Sequence[Queued], now: datetime, rival: Claim | None
     ) -> dict[str, datetime]:
+        # After a drift deadline, each window has its own last chances.
+        if self._policy.drift_deadline is not None:
+            key = key, calendar_of(self._policy, now).last_closing(now)
         known, begins = self._last_chances.get(key, ((), {}))
         # A node's last chance depends only on the nodes behind it, so the result stays valid while nodes
         # leave the front of the queue.

@@ -20,6 +20,7 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations
 from hooks.rotation.policy.due import has_drift_loop, order_key
 from hooks.rotation.policy.last_chance import last_chances
+from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.safety_events import drift_loop_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.upkeep.halt import is_still_broken
@@ -33,6 +34,8 @@ class SkippedNode:
     cause: Cause
     last_chance: datetime | None
     """From when the node is rotated anyway, or None if it never is."""
+    drift_deadline: datetime | None = None
+    """The node's drift deadline, if that is the cause of its last chance."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,4 +144,6 @@ def _skipped_nodes(
             if begin is None and node.deadline and not halted
             else causes.cause_of_hazards(found)
         )
-        yield SkippedNode(node.claim.name, cause, last_chance)
+        limit = drift_deadline(policy, node.claim)
+        is_for_drift = last_chance is not None and limit <= last_chance
+        yield SkippedNode(node.claim.name, cause, last_chance, limit if is_for_drift else None)

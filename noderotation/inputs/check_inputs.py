@@ -87,7 +87,8 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
         for node in nodes.values()
     )
     inputs = _parse_inputs(by_kind, [*overlays.notes(), *ignored, *map(Note, notes)])
-    return replace(inputs.with_drift(overlays.drifted_claims), node_pool_labels=tuple(labels))
+    inputs = inputs.with_drift(overlays.drifted_claims, source.start())
+    return replace(inputs, node_pool_labels=tuple(labels))
 
 
 def _cluster_objects(source: Source) -> list[Document]:

@@ -41,7 +41,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
         documents, manifests = split_off_manifests(documents)
         overlays = Overlays(manifests)
         loaded = _from_files(source, overlays.apply_to_all(documents), notes)
-    loaded = loaded.with_drift(overlays.drifted_claims)
+    loaded = loaded.with_drift(overlays.drifted_claims, now)
     if not is_live and (newest := source.time_of_dump(loaded.newest, now)) is not None:
         age = "in the past" if newest < now else "in the future"
         notes.append(
@@ -60,7 +60,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     # Short outputs show only the first notes, and those about a what-if matter most.
     first = list(overlays.notes())
     if source.new_image:
-        loaded = loaded.with_drift(loaded.fleet.claims)
+        loaded = loaded.with_drift(loaded.fleet.claims, now)
         first.append(Note("Because of --new-image, every node is Drifted from the start."))
     every_note = (*first, *map(Note, notes), *loaded.inputs.notes)
     return replace(loaded, inputs=replace(loaded.inputs, notes=every_note)), now
