@@ -154,7 +154,8 @@ drain:
 # dashboard.
 monitoring:
   enabled: false
-  # The alert NodeRotationNodeTooOld fires when a node is older than this number of days.
+  # The alert NodeRotationNodeTooOld fires when a node is older than this number of days, unless its policy has
+  # maxAge.
   maxNodeAgeDays: 31
   # The labels by which your Prometheus selects ServiceMonitors and PrometheusRules, for example {release:
   # kube-prometheus-stack}.

@@ -43,6 +43,9 @@ FREEZE_UNTIL: Final = _gauge(
 AGE_THRESHOLD: Final = _gauge(
     "age_threshold_seconds", "Age at which a node becomes due for rotation."
 )
+MAX_AGE: Final = _gauge(
+    "max_age_seconds", "The policy's maxAge (0 if it is unset, or if nodes expire by that age)."
+)
 CHANCES: Final = _gauge(
     "rotation_chances",
     "Guaranteed number of maintenance windows in which a node can be rotated before it expires.",
@@ -247,6 +250,7 @@ POOL_GAUGES: Final = (
     CONFLICT,
     FREEZE_UNTIL,
     AGE_THRESHOLD,
+    MAX_AGE,
     CHANCES,
     CAPACITY,
     ROTATION_TIME_ESTIMATE,

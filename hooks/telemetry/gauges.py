@@ -32,6 +32,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.CONFLICT: figures.conflict,
         definitions.FREEZE_UNTIL: _unix_timestamp(figures.freeze_until),
         definitions.AGE_THRESHOLD: figures.age_threshold.total_seconds(),
+        definitions.MAX_AGE: figures.max_age.total_seconds(),
         definitions.CHANCES: figures.chances,
         definitions.CAPACITY: figures.capacity,
         definitions.ROTATION_TIME_ESTIMATE: figures.expected_rotation_time.total_seconds(),

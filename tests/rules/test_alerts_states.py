@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from hooks.rotation.model.decision import PoolGauges
+from hooks.rotation.model.reasons import Reason
 from tests.rules.alerting import AT_REST, HOUR, Fired, begun, judged, shown
 
 STATES = [
@@ -61,8 +62,8 @@ STATES = [
         Fired(
             "NodeRotationNodeTooOld",
             "A node of NodePool api is older than the maximum node age.",
-            "The oldest node of NodePool api is 31d 1h 0m 0s old. To see why the node has not been"
-            " replaced, run `noderotation status api`.",
+            "The oldest node of NodePool api is 31d 1h 0m 0s old. The NodePool's next expiry is in"
+            " 9d 0h 0m 0s. To see why the node has not been replaced, run `noderotation status api`.",
         ),
     ),
     (
@@ -193,3 +194,26 @@ def test_one_replica_of_two_is_enough(tmp_path: Path) -> None:
     story.replicas.pop()
     story.minutes(HOUR)
     judged(tmp_path, story, {60: [], 85: []})
+
+
+def test_max_age_replaces_the_age_limit_and_the_alert_names_the_blocker_and_the_expiry(
+    tmp_path: Path,
+) -> None:
+    young = replace(AT_REST, max_age=timedelta(days=40), oldest_age=timedelta(days=39))
+    overdue = replace(young, oldest_age=timedelta(days=41), slack=timedelta(days=6))
+    story, _, _ = begun(young)
+    shown(story, young, Reason.COOLING_DOWN)
+    story.minutes(10)
+    shown(story, young, Reason.DISRUPTION_NOT_ALLOWED)
+    story.minutes(10)
+    shown(story, overdue, Reason.OUTSIDE_WINDOW)
+    story.minutes(20)
+    fired = Fired(
+        "NodeRotationNodeTooOld",
+        "A node of NodePool api is older than the maximum node age.",
+        "The oldest node of NodePool api is 41d 0h 0m 0s old. The NodePool's next expiry is in"
+        " 6d 0h 0m 0s. The NodePool last reported the reason"
+        " DisruptionNotAllowed. To see why the node has not been replaced, run"
+        " `noderotation status api`.",
+    )
+    judged(tmp_path, story, {49: [], 66: [fired]})

@@ -56,6 +56,7 @@ WHOLE = PoolGauges(
     canary=True,
     health_unknown=True,
     closed_nodes=3,
+    max_age=timedelta(hours=3),
     oldest_age=timedelta(hours=2),
     halt=HALT,
     returns=(RETURN,),
@@ -173,6 +174,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_health_unknown": 1,
         "noderotation_closed_nodes": 3,
         "noderotation_oldest_node_age_seconds": 7200,
+        "noderotation_max_age_seconds": 10800,
         "noderotation_soaking_moves": 1,
         "noderotation_move_not_permitted": 1,
     }

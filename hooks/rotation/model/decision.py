@@ -128,6 +128,7 @@ class PoolGauges:
     """Whether several RotationPolicies tie for the NodePool, or the one that governs it is invalid."""
     freeze_until: ParsedTime = None
     age_threshold: timedelta = ZERO
+    max_age: timedelta = ZERO
     chances: int = 0
     capacity: int = 0
     expected_rotation_time: timedelta = ZERO

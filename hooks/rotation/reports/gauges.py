@@ -19,7 +19,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.policy.feasibility import fatal_findings_of_policy, has_short_lead
 from hooks.rotation.policy.governance import GovernanceKind
-from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.schedule import deadline, effective_max_age
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from hooks.rotation.reports.verifications import (
     canary_of,
@@ -86,6 +86,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         candidates=eligible,
         window_active=open_occurrence(policy.windows, now) is not None,
         age_threshold=schedule.due_age or ZERO,
+        max_age=effective_max_age(policy, pool.expire_after) or ZERO,
         chances=schedule.chances or 0,
         capacity=schedule.capacity,
         expected_rotation_time=schedule.expected_rotation_time,

@@ -364,9 +364,17 @@ spec:
 
         - alert: NodeRotationNodeTooOld
           # Replace the 31 days with the maximum node age that your organization allows. The Helm chart sets the number
-          # from monitoring.maxNodeAgeDays. NodePools that no RotationPolicy selects are left out.
+          # from monitoring.maxNodeAgeDays. A policy's maxAge takes the place of that number. NodePools that no
+          # RotationPolicy selects are left out.
           expr: |
-            max by (nodepool) (noderotation_oldest_node_age_seconds) > 31 * 24 * 3600
+            (
+              max by (nodepool) (noderotation_oldest_node_age_seconds) > (max by (nodepool) (noderotation_max_age_seconds) > 0)
+              or
+              (
+                max by (nodepool) (noderotation_oldest_node_age_seconds) > 31 * 24 * 3600
+                unless on (nodepool) max by (nodepool) (noderotation_max_age_seconds) > 0
+              )
+            )
             unless on (nodepool) max by (nodepool) (noderotation_reason{reason="NoPolicy"})
           for: 15m
           labels:
@@ -374,7 +382,9 @@ spec:
           annotations:
             summary: A node of NodePool {{ $labels.nodepool }} is older than the maximum node age.
             description: >-
-              The oldest node of NodePool {{ $labels.nodepool }} is {{ humanizeDuration $value }} old. To see why the node
+              The oldest node of NodePool {{ $labels.nodepool }} is {{ humanizeDuration $value }} old.{{ with query (printf "max(noderotation_deadline_slack_seconds{nodepool=%q}) > 0" $labels.nodepool) }}
+              The NodePool's next expiry is in {{ first . | value | humanizeDuration }}.{{ end }}{{ range query (printf "topk(1, max by (reason) (max_over_time(timestamp(noderotation_reason{nodepool=%q,reason!~'OutsideWindow|NoCandidate'})[8d:5m])))" $labels.nodepool) }}
+              The NodePool last reported the reason {{ .Labels.reason }}.{{ end }} To see why the node
               has not been replaced, run `noderotation status {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationnodetooold
 
