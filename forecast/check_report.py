@@ -10,27 +10,30 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.fallback_capacity import fallback_findings
 from forecast.inputs import Inputs, Note
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
+from forecast.recommended import suits_soak
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
+from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import RotationSettings, observe
 from hooks.rotation.model.parsed import Malformed
-from hooks.rotation.model.policy import InvalidPolicy, Policy, Window
+from hooks.rotation.model.policy import InvalidPolicy, OnLastChance, Policy, Window
 from hooks.rotation.model.selectors import matches
 from hooks.rotation.policy.feasibility import short_lead
 from hooks.rotation.policy.findings import findings, policy_findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
-from hooks.rotation.policy.schedule import Schedule
+from hooks.rotation.policy.schedule import Schedule, effective_max_age
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, is_retired, unrotatable_findings
+from hooks.rotation.policy.windows import window_figures
 from hooks.rotation.policy.zones import fixed_offset_hint
 from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
@@ -64,6 +67,8 @@ class PoolSchedule:
     lacks_room: bool
     """Whether a rotation needs a new node first, and the NodePool's ``spec.limits`` do not allow one."""
     life: NodeLife | None
+    max_age: timedelta | None
+    """The policy's ``maxAge``, if it precedes the NodePool's ``expireAfter``."""
 
 
 @dataclass(slots=True)
@@ -145,6 +150,8 @@ def build_check_report(
     for policy in inputs.policies:
         if isinstance(policy, Policy):
             result.notes += map(Note, _timezone_notes(policy))
+            result.notes += map(Note, _drift_notes(policy, now))
+            result.rows += [Row(finding, policy.name) for finding in _drift_findings(policy)]
             if policy.name not in used_policies:
                 result.rows += [
                     Row(finding, policy.name) for finding in policy_findings(policy, now)
@@ -207,6 +214,7 @@ def _report_governed_pool(
             now,
             lacks_room,
             node_life_of(timetable, claims, now),
+            effective_max_age(policy, pool.expire_after),
         )
     )
     pool_findings = [
@@ -231,6 +239,33 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
     for name in dict.fromkeys(window.timezone for window in policy.windows):
         if fixed_offset_hint(name):
             yield f"In policy {policy.name}, the time zone {fixed_offset_hint(name)}"
+
+
+def _drift_findings(policy: Policy) -> Iterator[Finding]:
+    if (policy.drift_soak or policy.drift_deadline) and not policy.rotate_drifted:
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.drift has no effect, because noderotation does not rotate Drifted nodes under this "
+            "policy. Set rotateDrifted to true, or remove spec.drift.",
+            "spec.drift",
+        )
+
+
+def _drift_notes(policy: Policy, now: datetime) -> Iterator[str]:
+    """Yield a message for each setting of ``spec.drift`` whose effect the user may not expect."""
+    if not policy.rotate_drifted:
+        return
+    if policy.drift_soak and not suits_soak(policy.windows, now):
+        wait = format_human_duration(window_figures(policy.windows, now).period)
+        yield (
+            f"In policy {policy.name}, drift.soak makes most nodes wait for a second maintenance window,"
+            f" which delays a new image by up to {wait}. Remove drift.soak, or add windows."
+        )
+    if policy.drift_deadline and policy.safety.on_last_chance is OnLastChance.EXPIRE:
+        yield (
+            f"In policy {policy.name}, drift.deadline forces no drain, because safety.onLastChance is"
+            " Expire."
+        )
 
 
 def _short_lead_findings(

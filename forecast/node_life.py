@@ -62,13 +62,19 @@ class NodeLife:
     timetable: Timetable
     claims: Sequence[Claim]
     now: datetime
-    expire_after: timedelta
+    limit: timedelta
+    """The NodePool's ``expireAfter``, or the policy's ``maxAge`` if that is less."""
     average: timedelta
 
     @property
     def factor(self) -> float:
-        """How many times as often nodes are replaced as with Karpenter alone."""
-        return round(self.expire_after / self.average, 2)
+        """How many times as often nodes are replaced as if Karpenter alone expired them at the limit."""
+        return round(self.limit / self.average, 2)
+
+    @property
+    def is_limited_by_max_age(self) -> bool:
+        """Whether the limit is the policy's ``maxAge``."""
+        return self.limit != self.timetable.schedule.expire_after
 
     @lazy
     def by_calendar(self) -> Change | None:
@@ -96,14 +102,17 @@ class NodeLife:
 
     @lazy
     def longer_life(self) -> Change | None:
-        """The few more hours of ``expireAfter`` with which a node reaches one more window, if allowed."""
+        """The few more hours of the limit with which a node reaches one more window, if allowed."""
         return self._longer_by(ZERO)
 
     def _longer_by(self, extra: timedelta) -> Change | None:
         pool = self.timetable.pool
         schedule = self.timetable.schedule
         extra += schedule.max_rotation_time + min(schedule.shortest, _MAX_WINDOW_SHARE)
-        life = ceil((self.expire_after + extra) / _HOUR) * _HOUR
+        life = ceil((self.limit + extra) / _HOUR) * _HOUR
+        if self.is_limited_by_max_age:
+            step = f"raise maxAge to {format_manifest_duration(life)}"
+            return self._test([step], replace(self._on_calendar, max_age=life), pool)
         drained = life + (duration_or_none(pool.termination_grace_period) or ZERO)
         if pool.auto_mode and drained > AUTO_MODE_MAX_LIFETIME:
             return None
@@ -157,7 +166,7 @@ def node_life_of(timetable: Timetable, claims: Sequence[Claim], now: datetime) -
     """Return the life of the NodePool's new nodes, or None if they are not rotated or outlive a year."""
     policy = timetable.policy
     pool = timetable.pool
-    life = timetable.schedule.expire_after
+    life = timetable.planned_life
     if not life or life > HORIZON or fatal_findings(policy, pool, timetable.schedule):
         return None
     return NodeLife(timetable, claims, now, life, _average_life(policy, pool, now))

@@ -2,6 +2,7 @@
 
 The defaults of a RotationPolicy differ from it, because they must not change under existing policies.
 The set-up also pauses consolidation around the windows, which :mod:`forecast.consolidation_pause` computes.
+:mod:`hooks.rotation.policy.max_age` computes the reserve between ``maxAge`` and ``expireAfter``.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
-from hooks.rotation.policy.windows import Windows, longest_wait, window_figures
+from hooks.rotation.policy.windows import Windows, window_figures
 
 RECOMMENDED_POLICY: Final = replace(
     DEFAULT_POLICY,
@@ -33,8 +34,6 @@ CHART_VALUES: Final = MappingProxyType(
     {"moveFirst.enabled": True, "drain.enabled": True, "drain.protectLastReplica": True}
 )
 """The Helm values that allow moves, and that install the graceful drain."""
-_MIN_RESERVE: Final = timedelta(days=7)
-_WINDOWS_IN_RESERVE: Final = 2
 _LONGEST_WAIT_FOR_SOAK: Final = timedelta(days=3, hours=1)
 """Three days, and the hour that the end of daylight saving time adds."""
 
@@ -42,12 +41,9 @@ _LONGEST_WAIT_FOR_SOAK: Final = timedelta(days=3, hours=1)
 def recommended_policy(windows: Windows, now: datetime) -> Policy:
     """Return the recommended policy for these windows, which has no soak if the windows are rare."""
     policy = replace(RECOMMENDED_POLICY, windows=windows)
-    if window_figures(windows, now).period > _LONGEST_WAIT_FOR_SOAK:
-        return replace(policy, drift_soak=None)
-    return policy
+    return policy if suits_soak(windows, now) else replace(policy, drift_soak=None)
 
 
-def recommended_reserve(windows: Windows, now: datetime) -> timedelta:
-    """Return by how much ``expireAfter`` should exceed ``maxAge``: a week, and at least two windows."""
-    two_windows = longest_wait(windows, now.toordinal(), _WINDOWS_IN_RESERVE)
-    return max(_MIN_RESERVE, two_windows or _MIN_RESERVE)
+def suits_soak(windows: Windows, now: datetime) -> bool:
+    """Return whether the next window is always so near that ``drift.soak`` delays a patch only a little."""
+    return window_figures(windows, now).period <= _LONGEST_WAIT_FOR_SOAK

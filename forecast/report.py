@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo
@@ -10,6 +11,7 @@ from typing import Final
 from forecast import check_report
 from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
+from forecast.model import causes
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
 from forecast.model.draining import DrainingNode, draining_nodes
@@ -17,6 +19,7 @@ from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
 from forecast.model.move_status import describe_problem, pool_wait_of, returned_nodes_of
+from forecast.model.overdue import overdue_nodes
 from forecast.model.plan import Plan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
@@ -30,7 +33,7 @@ from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.snapshot import Snapshot
 from forecast.wording import counted
 from hooks import names
-from hooks.rotation.model.codes import Code, Finding
+from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
@@ -127,6 +130,7 @@ def build_report(
     ]
     findings += _safety_findings(cluster.fleet, forecast)
     findings += _move_findings(cluster.fleet, forecast)
+    findings += _overdue_findings(forecast)
     draining = draining_nodes(cluster.fleet, cluster.fleet.claims.values(), now)
     findings += _stuck_findings(draining, forecast)
     comparison = compare(cluster.fleet, forecast, alone)
@@ -172,6 +176,24 @@ def _stuck_findings(draining: Sequence[DrainingNode], plan: Plan) -> Iterator[ch
     for node in (each for each in draining if each.is_stuck):
         finding = Finding("warning", Reason.DRAIN_STUCK, f"{node.description} {node.advice}")
         yield check_report.Row(finding, policies.get(node.claim.pool), node.claim.pool)
+
+
+def _overdue_findings(plan: Plan) -> Iterator[check_report.Row]:
+    """Yield a warning for each NodePool and cause for which nodes become older than ``maxAge``."""
+    for each in plan.pools:
+        if each.policy is None:
+            continue
+        by_cause = defaultdict(list)
+        for node in overdue_nodes(each.policy, each.lives):
+            by_cause[node.cause.code].append(node)
+        for first, *others in by_cause.values():
+            sentences = [first.describe(plan.now)]
+            if first.cause.detail:
+                sentences.append(causes.with_period(first.cause.detail))
+            if others:
+                sentences.append(f"The same cause delays {counted(len(others), 'more node')}.")
+            finding = Finding("warning", ObjectCode.MAX_AGE_EXCEEDED, " ".join(sentences))
+            yield check_report.Row(finding, each.policy.name, each.pool.name)
 
 
 def _removal_notes(fleet: Fleet, lives: Mapping[str, Sequence[SimulatedNode]]) -> Iterator[Note]:

@@ -17,6 +17,7 @@ from forecast.model.nodes import existing_nodes_of
 from hooks.history.gaps import declared_gaps
 from hooks.history.model import NOT_OBSERVED, BlockedBy, Outcome
 from hooks.rotation.context import View
+from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import GovernanceKind
@@ -65,7 +66,7 @@ def cause_of(age: NodeAge, limit: timedelta, archive: Archive) -> AgeCause:
         return AgeCause("EndNotObserved", summary)
     passed = created + limit
     found = list(why_not_rotated(age, archive)) or list(_why_not_seen(age, passed, archive))
-    found += _why_not_gone(age, created, passed)
+    found += _why_not_gone(age, created, passed, archive.max_age_of(age.pool))
     attempts = archive.records_of(age.node.node_claim, age.node.uid)
     if (
         found[0].code == causes.ATTEMPTS_FAILED
@@ -110,7 +111,9 @@ def _why_not_seen(age: NodeAge, passed: datetime, archive: Archive) -> Iterator[
         yield AgeCause(NOT_OBSERVED, "noderotation may have been down at the time.")
 
 
-def _why_not_gone(age: NodeAge, created: datetime, passed: datetime) -> Iterator[AgeCause]:
+def _why_not_gone(
+    age: NodeAge, created: datetime, passed: datetime, max_age: timedelta | None
+) -> Iterator[AgeCause]:
     """Yield exactly one cause, which explains why the node's expiry did not keep it within the limit."""
     expires = age.node.expires_at
     drained = age.drain_started_at
@@ -126,6 +129,10 @@ def _why_not_gone(age: NodeAge, created: datetime, passed: datetime) -> Iterator
         yield AgeCause("SlowDrain", "The drain started in time, but lasted past the limit.", detail)
     elif expires is None:
         yield AgeCause("NoExpiry", "The node has no expireAfter.")
+    elif max_age is not None and created + max_age <= passed:
+        summary = f"maxAge forces no drain, and expireAfter is {format_age(expires - created)}."
+        detail = f"The node expires at {format_timestamp(expires)}." if age.state == RUNNING else ""
+        yield AgeCause("ExpireAfterTooLong", summary, detail)
     else:
         summary = f"expireAfter is {format_age(expires - created)}, which is longer than the limit."
         yield AgeCause("ExpireAfterTooLong", summary)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from forecast.model.fleet import Fleet
 from hooks import names
@@ -77,6 +77,12 @@ class Archive:
         if inventory is None:
             return any(record.node_pool == pool for record in self.records)
         return not any(gap.until is None and gap.cause == NOT_GOVERNED for gap in inventory.gaps)
+
+    def max_age_of(self, pool: str) -> timedelta | None:
+        """Return the ``maxAge`` of the policy that applies to the NodePool now, or None."""
+        found = self.fleet.node_pools.get(pool)
+        policy = found and resolve_governance(self.fleet.policies, found.labels).policy
+        return policy.max_age if policy else None
 
     def is_deleted(self, pool: str) -> bool:
         """Return whether the input shows that the NodePool no longer exists."""

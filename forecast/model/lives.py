@@ -15,6 +15,7 @@ from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.policy.due import is_due, is_due_without_drift, is_requested
+from hooks.rotation.policy.schedule import overdue_from
 from hooks.rotation.policy.waits import backoff_end
 
 _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
@@ -46,6 +47,10 @@ class NodeLives:
         model.events.schedule_at(ready_at, partial(self.enqueue_when_due, node))
         if node.deadline is not None:
             model.events.schedule_at(node.deadline, partial(self._expire, node))
+        if (overdue := overdue_from(model.policy, node.claim)) < NEVER:
+            # The first sync has to show what a node that is already overdue waits for.
+            at = max(overdue, model.obs.now + TICK)
+            model.events.schedule_at(at, partial(self._explain_overdue, node))
 
     def enqueue(self, node: SimulatedNode) -> None:
         """Put the node into the queue, or move the node to its new place."""
@@ -141,6 +146,34 @@ class NodeLives:
         for node in self.nodes:
             if not node.generation and node.turn is None:
                 node.wait_cause = self._why_late(node)
+
+    def _explain_overdue(self, node: SimulatedNode) -> None:
+        """Record what keeps a node that has reached ``maxAge`` from being rotated."""
+        if node.turn is None and not node.claim.deleting:
+            node.overdue_cause = self._obstacle_of(node) or self._why_queued(node)
+
+    def _obstacle_of(self, node: SimulatedNode) -> Cause | None:
+        """Return why the node is not rotated even if a maintenance window has time for it, or None."""
+        model = self._model
+        if cause := node.skip_cause or node.load.missing_failover:
+            return cause
+        blocker = pool_blocker(model.situation())
+        if blocker is not None and blocker.until is None:
+            return causes.cause_of_blocker(blocker)
+        if hazards := node.load.hazards_at(model.now):
+            return causes.cause_of_hazards(hazards)
+        if node.attempts or model.timetable().next_attempt(node.claim).until > model.now:
+            return Cause(causes.ATTEMPTS_FAILED)
+        return None
+
+    def _why_queued(self, node: SimulatedNode) -> Cause:
+        model = self._model
+        cause = self._why_late(node)
+        # These two causes mean that nothing has delayed the node in an open window yet.
+        if cause.code not in {causes.NO_WINDOW, causes.DUE_TOO_LATE}:
+            return cause
+        blocker = pool_blocker(model.situation())
+        return Cause(causes.WINDOWS_FULL) if blocker is None else causes.cause_of_blocker(blocker)
 
     def _why_late(self, node: SimulatedNode) -> Cause:
         """Return the reason why the node was not rotated before Karpenter expired it."""

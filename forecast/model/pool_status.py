@@ -16,6 +16,7 @@ from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, 
 from forecast.model.draining import describe_drains, draining_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.outlook import Timers, outlook_of, stuck_workloads
+from forecast.model.overdue import OverdueNode, overdue_nodes
 from forecast.model.pre_pull_status import PrePullStatus, pre_pull_status_of
 from forecast.model.request_outcomes import RequestProgress, progress_of
 from forecast.model.safety_status import SafetyStatus, safety_status_of
@@ -93,6 +94,7 @@ class PoolStatusReport:
     planned_closings: Sequence[PlannedClosing]
     request: RequestProgress | None
     paused_until: datetime | None
+    overdue: Sequence[OverdueNode] = ()
 
     @property
     def phase(self) -> Phase:
@@ -166,6 +168,7 @@ def pool_status_of(
         planned_closings=planned_closings_of(nodes, closed, now),
         request=progress_of(fleet, obs, nodes, is_stalled=outlook.is_stalled),
         paused_until=_paused_until(pool, now),
+        overdue=[each for each in overdue_nodes(policy, remaining) if each.since <= now],
     )
 
 

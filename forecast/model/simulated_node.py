@@ -281,6 +281,8 @@ class SimulatedNode:
     """Why the node still waits at :attr:`Assumptions.explain_at`."""
     later_cause: Cause | None = None
     """The reason, if any, why an existing node will expire after the end of the forecast period."""
+    overdue_cause: Cause | None = None
+    """Why the node is not rotated by ``maxAge``, or why it still waits if it is older from the start."""
     node_name: str = ""
     """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
     drift: DriftReplacement | None = None

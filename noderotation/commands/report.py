@@ -56,7 +56,8 @@ def _parse_images(_: click.Context, _flag: click.Parameter, texts: Sequence[str]
     least=SECOND,
     most=timedelta.max,
     problem="{!r} is less than one second. Write an age such as 21d.",
-    help="The highest age that a node may reach, such as 21d. Without it, only the ages are shown.",
+    help="The highest age that a node may reach, such as 21d. The default is the policies' maxAge."
+    " Without either, only the ages are shown.",
 )
 @click.option(
     "--image",
@@ -93,7 +94,7 @@ def command(
     The report covers the nodes that were deleted in the period or are running, and states what
     the history cannot show. The command reads the given files. If you give no file, it reads your cluster.
 
-    The exit status is 1 if a node was older than --max-age, or still runs an --image. It is 3 if no such
+    The exit status is 1 if a node was older than the limit, or still runs an --image. It is 3 if no such
     node is known, but the input is too incomplete to rule one out.
     """
     notes: list[str] = []
@@ -102,6 +103,8 @@ def command(
     if cluster_name:
         whole = replace(whole, origin=f"cluster {cluster_name} ({whole.origin})")
     archive = scope.narrow(whole)
+    if is_about_ages and limit is None:
+        limit = _default_limit(archive, notes)
     period = scope.period(now, partial(_default_since if is_about_ages else _beginning, archive))
 
     notes += _images_out_of_scope(whole, archive, images, period, now)
@@ -129,6 +132,20 @@ def command(
     _print(report, output, scope)
     if report.verdict in _EXIT_STATUSES:
         raise click.exceptions.Exit(_EXIT_STATUSES[report.verdict])
+
+
+def _default_limit(archive: Archive, notes: list[str]) -> timedelta | None:
+    """Return the ``maxAge`` that all NodePools have, or None. Append a remark to ``notes`` if any has one."""
+    limits = {archive.max_age_of(pool) for pool in archive.fleet.node_pools}
+    if len(limits) > 1:
+        notes.append("The NodePools do not all have the same maxAge. To check one, add --pool.")
+        return None
+    limit = next(iter(limits), None)
+    if limit is not None:
+        notes.append(
+            "The limit is the maxAge of the RotationPolicy. To check another, add --max-age."
+        )
+    return limit
 
 
 def _default_since(archive: Archive, until: datetime) -> datetime:

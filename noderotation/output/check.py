@@ -58,7 +58,7 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
                 "strategy": entry.strategy,
                 "periodSeconds": entry.schedule.period,
                 "tRotSeconds": entry.schedule.max_rotation_time,
-                "ageThresholdSeconds": entry.schedule.age_threshold,
+                "ageThresholdSeconds": entry.schedule.due_age,
                 "chances": entry.schedule.chances,
                 "capacity": entry.schedule.capacity,
                 "nodeLifeSeconds": entry.life and round(entry.life.average.total_seconds()),
@@ -155,6 +155,10 @@ def _describe_sufficiency(entry: PoolSchedule, codes: set[str]) -> str:
             "The maintenance windows may not leave enough time to rotate every node before it "
             "expires. See the warnings below."
         )
+    if Code.MAX_AGE_TOO_SHORT in codes:
+        return "The maintenance windows are too rare for maxAge. See the warnings below."
+    if entry.schedule.expire_after is None and entry.max_age is not None:
+        return "The maintenance windows leave enough time to rotate the nodes before maxAge."
     if entry.schedule.expire_after is None:
         return "New nodes of this NodePool never expire, so any maintenance windows are sufficient."
     return "The maintenance windows leave enough time to rotate the nodes before they expire."
@@ -164,6 +168,9 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     """Yield a sentence about the age at which a node becomes due, unless a finding explains why it cannot."""
     schedule = entry.schedule
     age, lifetime = schedule.age_threshold, schedule.expire_after
+    if entry.max_age is not None and schedule.due_age == schedule.max_age_threshold:
+        yield from _describe_max_age(schedule, entry.max_age)
+        return
     if entry.last_windows > 0 and lifetime is not None:
         last = (
             f"one of the last {entry.last_windows} windows"
@@ -189,9 +196,24 @@ def _describe_age(entry: PoolSchedule) -> Iterator[str]:
     yield f"{sentence}."
 
 
+def _describe_max_age(schedule: Schedule, max_age: timedelta) -> Iterator[str]:
+    last = format_human_duration(schedule.shortest_max_age) if schedule.continuous else "window"
+    yield f"A node is rotated in the last {last} before maxAge ({format_human_duration(max_age)})."
+    if schedule.expire_after is None:
+        return
+    expiry = f"expires at age {format_human_duration(schedule.expire_after)}"
+    if schedule.continuous or not schedule.windows_in_reserve:
+        yield f"A node that is blocked {expiry}."
+    else:
+        windows = counted(schedule.windows_in_reserve, "more window")
+        yield f"A node that is blocked has at least {windows} before it {expiry}."
+
+
 def _describe_life(entry: PoolSchedule) -> Iterator[str]:
     """Yield sentences about how often nodes are replaced, and about what would lower that."""
-    if entry.life is not None:
+    if entry.life is not None and entry.max_age is not None:
+        yield f"Nodes live {format_life(entry.life.average)} on average."
+    elif entry.life is not None:
         yield (
             f"Nodes live {format_life(entry.life.average)} on average, so they are replaced "
             f"{entry.life.factor:.1f} times as often as with Karpenter alone."

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from forecast.check_report import Row
 from forecast.model import causes, pod_risks
 from forecast.model.drain_effects import kills_job
 from forecast.model.draining import UNBLOCK_ADVICE
@@ -208,8 +209,15 @@ def _risk_advice(report: Report, risk: pod_risks.PodRisk) -> str:
 
 
 def _warnings(report: Report) -> Iterator[Harm]:
+    # A node that exceeds the user's limit matters more than the warnings that explain its blocker.
+    overdue = [row for row in report.findings if row.finding.code == ObjectCode.MAX_AGE_EXCEEDED]
+    yield from _harms_of_rows(overdue)
     yield from _pod_warnings(report)
-    for row in report.findings:
+    yield from _harms_of_rows(report.findings)
+
+
+def _harms_of_rows(rows: Sequence[Row]) -> Iterator[Harm]:
+    for row in rows:
         first, _, rest = row.finding.message.partition(". ")
         place = f"NodePool {row.pool}" if row.pool else f"RotationPolicy {row.policy}"
         yield Harm(row.finding.code, f"{place}: {causes.with_period(first)}", rest)

@@ -106,6 +106,7 @@ def _life_fields(life: SimulatedNode) -> JsonObject:
         **node_fields(life),
         "created": life.claim.created,
         "deadline": life.deadline,
+        **({"overdueReason": life.overdue_cause.code} if life.overdue_cause else {}),
     }
 
 
@@ -184,6 +185,7 @@ def status_json(
                 **({"request": progress_json(status.request)} if status.request else {}),
                 **_safety_fields(status),
                 **_ahead_fields(status),
+                **_overdue_fields(status),
                 **closing.status_fields(status),
                 **move_first.status_fields(status),
                 "driftedNodes": outlook.drifted,
@@ -236,6 +238,18 @@ def _ahead_fields(status: PoolStatusReport) -> JsonObject:
         "ahead": [
             {"nodeClaim": name, "start": start}
             for name, start in {**starts, **status.ahead}.items()
+        ]
+    }
+
+
+def _overdue_fields(status: PoolStatusReport) -> JsonObject:
+    if status.policy is None or status.policy.max_age is None:
+        return {}
+    return {
+        "overdue": [
+            {"nodeClaim": each.claim, "since": each.since, "deadline": each.expiry}
+            | _cause_fields(each.cause, status.pool)
+            for each in status.overdue
         ]
     }
 

@@ -185,6 +185,7 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
         yield from skips[:_MAX_SKIPPED_AMONG_POOLS]
         rest = len(skips) - _MAX_SKIPPED_AMONG_POOLS
         yield f"{rest} more nodes are blocked. Add --pool {pool.pool} to see them."
+    yield from _shortened([node.describe(now) for node in pool.overdue], "overdue node")
     yield from _shortened(closing.status_lines(pool, now), "closed node")
     yield from closing.planned_lines(pool, now)
     yield from _shortened(pool.blockers, "blocker")

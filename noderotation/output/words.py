@@ -24,7 +24,7 @@ from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.ahead import AHEAD_EXPLANATION
+from hooks.rotation.policy.ahead import why_ahead
 from hooks.rotation.policy.schedule import (
     deregistration_time,
     expected_pre_pull_time,
@@ -177,6 +177,8 @@ def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo
         parts.append(
             f"{roughly(life.given_up)} before it is due, so that other nodes do not expire"
         )
+    if life.overdue_cause is not None:
+        parts.append(f"after maxAge ({life.overdue_cause.code})")
     if life.failures:
         parts.append(f"after {counted(len(life.failures), 'failed attempt')}")
     parts += move_first.move_phrase(rotation)
@@ -289,13 +291,15 @@ def ahead_lines(pool: PoolStatusReport) -> Iterator[str]:
     """Yield a line for each early rotation in progress, and one line for those that are planned."""
     for rotation in pool.rotations:
         if rotation.early:
-            yield f"NodeClaim {rotation.rotation.claim.name} is rotated early. {AHEAD_EXPLANATION}"
+            yield (
+                f"NodeClaim {rotation.rotation.claim.name} is rotated early. The node is not due yet,"
+                f" but {why_ahead(pool.policy)}."
+            )
     if pool.ahead:
         name, start = min(pool.ahead.items(), key=lambda item: item[1])
         yield (
-            f"{counted(len(pool.ahead), 'node')} will be rotated early, because the later maintenance"
-            " windows cannot fit all nodes before they expire (rotateAhead). The first is NodeClaim"
-            f" {name}, at {local(start, UTC)}."
+            f"{counted(len(pool.ahead), 'node')} will be rotated early, because {why_ahead(pool.policy)}."
+            f" The first is NodeClaim {name}, at {local(start, UTC)}."
         )
 
 
@@ -466,6 +470,12 @@ def skipped(node: SkippedNode, now: datetime, time_zone: tzinfo) -> str:
         outlook = "The rotation waits until the Job has finished."
     elif node.last_chance is None:
         outlook = "The node is not rotated until this problem is resolved."
+    elif node.drift_deadline is not None:
+        begins = local(max(node.last_chance, now), time_zone)
+        outlook = (
+            f"From {begins}, noderotation rotates the node anyway, because its drift.deadline is"
+            f" {local(node.drift_deadline, time_zone)}."
+        )
     elif node.last_chance <= now:
         outlook = "The node will be rotated anyway, so that no node expires while it waits."
     else:

@@ -180,6 +180,46 @@ def test_nodes_that_expire_together_are_saved_by_rotating_ahead(
     assert sum("(rotateAhead)" in note for note in notes) == len(early)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("ahead", [True, False])
+def test_nodes_that_never_expire_are_rotated_for_max_age(*, ahead: bool) -> None:
+    with DirectStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=4, lifetime="Never", grace="1m"))
+        world.create()
+        world.register_after("1m")
+        surge = {"cooldownAfter": "450s", "provisioningEstimate": "64s", "drainEstimate": "6s"}
+        stage.api.apply_objects(policy(world.name, surge=surge, maxAge="50m", rotateAhead=ahead))
+        made = compare(stage, [world], replace(ASSUMED, span=55 * MINUTE))
+    assert any(life.overdue_cause for life in made.lives) is not ahead
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("always_open", [True, False])
+def test_blocked_nodes_that_never_expire_are_forced_after_the_drift_deadline(
+    *, always_open: bool
+) -> None:
+    with DirectStage("w") as stage:
+        world = World(stage, "w0", Shape(stateful=0, stateless=2, lifetime="Never", grace="2m"))
+        world.create()
+        world.register_after("1m")
+        world.require_available(world.size)
+        budgets = [{"nodes": "0", "reasons": ["Drifted"]}]
+        template = {"metadata": {"labels": {"image": "new"}}}
+        change = {"disruption": {"budgets": budgets}, "template": template}
+        stage.api.patch("NodePool", world.name, {"spec": change})
+        stage.pause(30)
+        windows = [window(stage.now(), 10), window(stage.now() + 25 * MINUTE, 30)]
+        spec: Object = {
+            "maintenanceWindows": [ALWAYS_OPEN] if always_open else windows,
+            "rotateDrifted": True,
+            "drift": {"deadline": "15m"},
+            "safety": {"onLastChance": "Rotate", "recoveryTimeout": "2m", "canarySoak": "0s"},
+        }
+        stage.api.apply_objects(policy(world.name, **spec))
+        made = compare(stage, [world], replace(ASSUMED, span=60 * MINUTE))
+    assert [life.rotation.last_chance for life in made.lives if life.rotation] == [True, True]
+
+
 def is_close_call(made: Plan, real: datetime, number: int) -> bool:
     """Return whether the controller's delays explain that the rotation with this number differs.
 

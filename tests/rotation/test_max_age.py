@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from hooks.rotation.model.decision import Step
-from tests.forecast.dumps import Object, budget, node, planned, pod, policy, pool, starts
+from tests.forecast.dumps import Object, budget, node, planned, pod, policy, pool, run, starts
 from tests.rotation.test_ahead import early, sync, week
 
 LIMITED = policy(maxAge="168h", ageThreshold="calendar")
@@ -76,3 +78,109 @@ def test_an_early_rotation_for_an_expiry_goes_before_an_overdue_node() -> None:
     ahead = policy(maxAge="168h", ageThreshold="calendar", rotateAhead=True)
     burst = [aged(name, 30, life=100) for name in "abcdefgh"]
     assert sync("2h30m", ahead, pool(), *burst, never_expiring("overdue", 200)).claim == "a"
+
+
+def findings(*objects: Object) -> dict[str, str]:
+    rows = json.loads(run("check -o json", *objects).stdout)["findings"]
+    return {each["code"]: each["message"] for each in rows}
+
+
+def auto_mode(life: str) -> Object:
+    nodepool = pool(life=life)
+    reference = {"group": "eks.amazonaws.com", "kind": "NodeClass", "name": "own"}
+    nodepool["spec"]["template"]["spec"]["nodeClassRef"] = reference
+    return nodepool
+
+
+@pytest.mark.parametrize(
+    ("max_age", "nodepool", "expected"),
+    [
+        (
+            "336h",
+            pool(),
+            "no effect. To fix this, raise expireAfter to 504h, or lower maxAge to 168h.",
+        ),
+        (
+            "330h",
+            pool(),
+            "may get no other before it expires. To fix this, raise expireAfter to 498h",
+        ),
+        ("336h", auto_mode("336h"), "To fix this, lower maxAge to 168h."),
+        ("400h", auto_mode("100h"), "To fix this, remove maxAge."),
+    ],
+)
+def test_a_max_age_without_a_reserve_gets_a_finding(
+    max_age: str, nodepool: Object, expected: str
+) -> None:
+    assert expected in findings(policy(maxAge=max_age), nodepool)["MaxAgeWithoutReserve"]
+
+
+def test_a_max_age_below_the_gap_between_windows_gets_a_finding_that_blocks_nothing() -> None:
+    objects = (policy(maxAge="3h"), pool())
+    assert list(findings(*objects)) == ["MaxAgeTooShort"]
+    assert run("check", *objects).exit_code == 0
+
+
+def test_check_states_the_age_and_the_reserve() -> None:
+    text = run("check", LIMITED, pool()).stdout
+    assert "A node is rotated in the last window before maxAge (7d)." in text
+    assert "has at least 7 more windows before it expires at age 14d." in text
+    assert "No problems found." in text
+
+
+@pytest.mark.parametrize(("hours", "size"), [("02:00-03:00", 20), ("00:00-24:00", 420)])
+def test_the_windows_must_keep_up_with_max_age(hours: str, size: int) -> None:
+    nodepool = pool(life="Never") | {"status": {"resources": {"nodes": str(size)}}}
+    assert list(findings(policy(hours, maxAge="168h"), nodepool)) == ["ThroughputBelowArrival"]
+    assert findings(policy(hours, maxAge="336h"), nodepool) == {}
+
+
+def test_nodes_that_only_become_overdue_are_not_said_to_expire() -> None:
+    assert findings(LIMITED, pool(), *(aged(name, 30) for name in "abcdefg")) == {}
+
+
+def test_status_names_the_blocker_and_the_expiry_of_each_overdue_node() -> None:
+    objects = (LIMITED, pool(), *BLOCKED, aged("b", 170), aged("young", 167))
+    (status,) = json.loads(run("status -o json", *objects).stdout)["pools"]
+    assert [
+        (each["nodeClaim"], each["reason"], each["deadline"]) for each in status["overdue"]
+    ] == [
+        ("a", "DisruptionNotAllowed", "2026-11-07T16:00:00Z"),
+        ("b", "OutsideWindow", "2026-11-08T22:00:00Z"),
+    ]
+    text = " ".join(run("status", *objects).stdout.split())
+    assert "(DisruptionNotAllowed), and expires on Sat 2026-11-07 16:00 UTC." in text
+
+
+@pytest.mark.parametrize(
+    ("objects", "reason"),
+    [
+        ((LIMITED, *BLOCKED), "DisruptionNotAllowed"),
+        ((LIMITED, *(aged(name, 130) for name in "abcd")), "WindowsFull"),
+        ((policy(maxAge="168h", suspend=True), aged("a", 130)), "Suspended"),
+    ],
+)
+def test_plan_names_why_a_node_passes_max_age(objects: tuple[Object, ...], reason: str) -> None:
+    plan = planned(pool(), *objects)
+    (message,) = (each["message"] for each in plan["findings"] if each["code"] == "MaxAgeExceeded")
+    assert f"({reason}), and expires on " in message
+    nodes = (*plan["rotations"], *plan["staying"])
+    assert [each["overdueReason"] for each in nodes if "overdueReason" in each] == [reason]
+
+
+def test_report_takes_its_limit_from_max_age() -> None:
+    result = run("report", LIMITED, pool(), *BLOCKED)
+    text = " ".join(result.stdout.split())
+    assert (result.exit_code, text[:31]) == (1, "1 of 1 node was older than 7d, ")
+    assert "(DisruptionNotAllowed)" in text
+    assert "The node expires at 2026-11-07T16:00:00Z." in text
+    assert run("report --max-age 9d", LIMITED, pool(), *BLOCKED).exit_code != 1
+
+
+def test_report_has_no_default_limit_for_node_pools_that_differ() -> None:
+    selected = policy(maxAge="168h", nodePoolSelector={"matchLabels": {"team": "shop"}})
+    labelled = pool()
+    labelled["metadata"]["labels"] = {"team": "shop"}
+    objects = (selected, labelled, pool("other"), *BLOCKED)
+    assert run("report", *objects).exit_code == 0
+    assert run("report --pool api", *objects).exit_code == 1

@@ -34,6 +34,7 @@ class ObjectCode(StrEnum):
     SETTING_IGNORED = "SettingIgnored"
     CAPACITY_TYPE_KEPT = "CapacityTypeKept"
     NODEPOOL_KEPT = "NodePoolKept"
+    MAX_AGE_EXCEEDED = "MaxAgeExceeded"
 
 
 class Code(StrEnum):
@@ -65,6 +66,8 @@ class Code(StrEnum):
     SHORT_LEAD = "ShortLead"
     TOO_FEW_WINDOWS = "TooFewWindows"
     EXCLUSION_OUTLASTS_NODES = "ExclusionOutlastsNodes"
+    MAX_AGE_TOO_SHORT = "MaxAgeTooShort"
+    MAX_AGE_WITHOUT_RESERVE = "MaxAgeWithoutReserve"
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,10 +35,6 @@ from hooks.rotation.policy.windows import Occurrence, OpenTime, merge_periods
 
 SLOWDOWN: Final = 1.1
 """The margin assumes that every rotation may take this many times as long as expected."""
-AHEAD_EXPLANATION: Final = (
-    "The node is not due yet, but the later maintenance windows cannot fit all nodes before they expire"
-    " (rotateAhead)."
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +68,12 @@ class Ahead:
 
 
 NOTHING_AHEAD: Final = Ahead()
+
+
+def why_ahead(policy: Policy | None) -> str:
+    """Return a clause that says why nodes are rotated before they are due."""
+    end = "expire" if policy is None or policy.max_age is None else "reach maxAge or expire"
+    return f"the later maintenance windows cannot fit all nodes before they {end} (rotateAhead)"
 
 
 def ahead_of(backlog: Backlog) -> Ahead:

@@ -57,6 +57,8 @@ class Schedule(WindowFigures):
     """The youngest age at which a node is due without ``maxAge``, or None if it never is."""
     max_age_threshold: timedelta | None = None
     """The youngest age at which ``maxAge`` makes a node due, or None if it does not precede the expiry."""
+    shortest_max_age: timedelta = ZERO
+    """The age by which every node has had a window and the time for its rotation."""
     windows_in_reserve: int = 0
     """The fewest usable windows that a node has between ``maxAge`` and its expiry."""
     chances: int | None
@@ -117,10 +119,11 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         elif figures.period:
             chances = (usable - age) // figures.period
     max_age = effective_max_age(policy, expire_after)
+    shortest_max_age = max_duration + (wait_for(1) if figures.continuous else figures.period)
     max_age_threshold = None
     in_reserve = 0
     if max_age is not None:
-        max_age_threshold = max(max_age - max_duration - wait_for(1), ZERO)
+        max_age_threshold = max(max_age - shortest_max_age, ZERO)
         if expire_after is not None and chances is not None:
             in_reserve = bisect_right(_WINDOW_COUNTS, expire_after - max_age, key=wait_for)
             # The last window before maxAge counts too, unless some nodes have none.
@@ -138,6 +141,7 @@ def compute_schedule(policy: Policy, pool: Pool, now: datetime) -> Schedule:
         expire_after=expire_after,
         age_threshold=threshold,
         max_age_threshold=max_age_threshold,
+        shortest_max_age=shortest_max_age,
         windows_in_reserve=in_reserve,
         chances=chances,
         capacity=-(-figures.shortest // start_interval) * policy.parallelism,

@@ -53,6 +53,12 @@ def _check_average_rate(timetable: Timetable, claims: tuple[Claim, ...]) -> Iter
     age = timetable.schedule.age_threshold
     if schedule.windows_in_life and not schedule.continuous:
         age = schedule.period * max(1, schedule.windows_in_life - policy.chances + 1)
+    if schedule.max_age_threshold is not None:
+        # A node lives until its last window before maxAge, and at least until the next window.
+        limited = max(schedule.max_age_threshold, schedule.stretch)
+        if not schedule.continuous:
+            limited = schedule.period * (schedule.max_age_threshold // schedule.period + 1)
+        age = min(age or limited, limited)
     if age is None or age <= ZERO:
         return
     period = DAY if schedule.continuous else schedule.period
@@ -165,7 +171,8 @@ def _check_window_gap(schedule: Schedule) -> Iterator[Finding]:
 def _capacity_advice(schedule: Schedule, starts: int, *, more_windows: bool = True) -> str:
     """Return advice on which settings to change so that ``starts`` rotations fit in one window."""
     if schedule.continuous:
-        return "Raise expireAfter, or shorten cooldownAfter"
+        limit = "expireAfter" if schedule.max_age_threshold is None else "maxAge"
+        return f"Raise {limit}, or shorten cooldownAfter"
     min_length = multiply_duration((starts - 1) // schedule.lanes, schedule.start_interval)
     if min_length >= DAY:
         # A single maintenanceWindows entry cannot be longer than a day, so do not suggest that.

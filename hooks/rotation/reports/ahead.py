@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from hooks.rotation.context import View
-from hooks.rotation.policy.ahead import AHEAD_EXPLANATION, is_ahead
+from hooks.rotation.policy.ahead import is_ahead, why_ahead
 
 
 def why_early(view: View, at: datetime) -> str:
@@ -15,4 +15,4 @@ def why_early(view: View, at: datetime) -> str:
     if governed is None or claim is None or not governed.policy.rotate_ahead:
         return ""
     early = is_ahead(governed.situation.timetable, claim, at)
-    return f" {AHEAD_EXPLANATION}" if early else ""
+    return f" The node is not due yet, but {why_ahead(governed.policy)}." if early else ""

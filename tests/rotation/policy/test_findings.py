@@ -105,6 +105,8 @@ def test_the_codes_and_their_order_are_fixed() -> None:
         "ShortLead",
         "TooFewWindows",
         "ExclusionOutlastsNodes",
+        "MaxAgeTooShort",
+        "MaxAgeWithoutReserve",
     ]
 
 

@@ -1,0 +1,57 @@
+"""What the commands say about ``spec.drift``."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from tests.forecast.dumps import NO_DRIFT, Object, at, budget, planned, pod, policy, pool, run
+from tests.rotation.test_max_age import aged, findings, never_expiring
+
+WITH_DEADLINE = policy(rotateDrifted=True, drift={"deadline": "36h"})
+BLOCKER = (pool(disruption=NO_DRIFT), pod("db", "a"), budget("db"))
+
+
+def drifted(both: Object, since: str) -> Object:
+    condition = {"type": "Drifted", "status": "True", "lastTransitionTime": at(since)}
+    both["items"][0]["status"]["conditions"] = [{"type": "Ready", "status": "True"}, condition]
+    return both
+
+
+@pytest.mark.parametrize("old", [aged("a", 10), never_expiring("a", 10)], ids=["336h", "Never"])
+def test_a_new_image_forces_a_blocked_node_in_the_first_window_after_the_deadline(
+    old: Object,
+) -> None:
+    (rotation,) = planned(WITH_DEADLINE, *BLOCKER, old, flags="--new-image")["rotations"]
+    assert (rotation["start"], rotation["lastChance"]) == (at("50h"), True)
+    without = planned(policy(rotateDrifted=True), *BLOCKER, old, flags="--new-image")
+    assert without["rotations"] == []
+
+
+def test_a_node_that_is_already_drifted_keeps_its_deadline() -> None:
+    old = drifted(never_expiring("a", 100), "-30h")
+    (rotation,) = planned(WITH_DEADLINE, *BLOCKER, old, flags="--new-image")["rotations"]
+    assert rotation["start"] == at("26h")
+
+
+def test_status_shows_the_last_chance_and_its_cause() -> None:
+    objects = (WITH_DEADLINE, *BLOCKER, drifted(never_expiring("a", 100), "-30h"))
+    (status,) = json.loads(run("status -o json", *objects).stdout)["pools"]
+    assert [each["lastChanceAt"] for each in status["skipped"]] == [at("26h")]
+    text = " ".join(run("status", *objects).stdout.split())
+    assert "anyway, because its drift.deadline is Mon 2026-11-02 06:00 UTC." in text
+
+
+def test_the_section_has_no_effect_without_rotate_drifted() -> None:
+    assert list(findings(policy(drift={"soak": "20h"}), pool())) == ["SettingIgnored"]
+    assert findings(WITH_DEADLINE, pool(disruption=NO_DRIFT)) == {}
+
+
+def test_check_explains_a_soak_with_rare_windows_and_a_deadline_that_cannot_force() -> None:
+    drift = {"soak": "20h", "deadline": "168h"}
+    weekly = policy(rotateDrifted=True, drift=drift, safety={"onLastChance": "Expire"})
+    weekly["spec"]["maintenanceWindows"][0]["days"] = ["Sat"]
+    soak, deadline = json.loads(run("check -o json", weekly, pool(life="720h")).stdout)["notes"]
+    assert "delays a new image by up to 7d" in soak
+    assert "drift.deadline forces no drain" in deadline
