@@ -16,15 +16,17 @@ from forecast.model.nodes import without_surge_usage
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, drift_budgets_of, parse_disruption
-from forecast.recommended import RECOMMENDED_POLICY
+from forecast.recommended import recommended_policy
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Window
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
-from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.max_age import allows_expire_after, recommended_reserve
+from hooks.rotation.policy.schedule import compute_schedule, duration_or_none
 from hooks.rotation.policy.unrotatable import could_surge, is_retired
+from hooks.rotation.policy.windows import window_figures
 from hooks.rotation.successor.nodepool_limits import (
     instance_capacity,
     limits_blocking_successor,
@@ -44,6 +46,8 @@ class Request:
     window: Window | None = None
     recreate: Collection[str] = ()
     """The NodePools that the user knows to be unable to get an extra node."""
+    max_age: timedelta | None = None
+    """The age that nodes should not exceed."""
     provisioning: timedelta | None = None
     drain: timedelta | None = None
     span: timedelta | None = None
@@ -112,6 +116,12 @@ class Needs:
         """Whether the NodePool gets the disruption budget that leaves its drifted nodes to noderotation."""
         return self.changed.drift_is_held and not self.pool.drift_is_held
 
+    @property
+    def can_change_template(self) -> bool:
+        """Whether noderotation takes over drift. Otherwise Karpenter would replace all nodes at once."""
+        rotates_drifted = self.policy is not None and self.policy.rotate_drifted
+        return rotates_drifted and self.changed.drift_is_held and not self.left_out
+
     def withdrawn(self, harm: str) -> Needs:
         """Return the needs with only the changes that cover drift, or else without any change."""
         if self.fallback is not None:
@@ -148,7 +158,7 @@ def needs_of(
     only_drift = as_is
     if current is not None and is_usable(current, pool, now):
         only_drift = _covering_drift(as_is, current, fleet, now)
-    policy = _with_flags(current or _first_policy(fleet, governance), request)
+    policy = _with_flags(current or _first_policy(fleet, governance, request, now), request)
     if pool.name in request.recreate or _needs_recreate(fleet, obs, policy, current):
         policy = own_recreate_policy(policy).policy
         if current is None:
@@ -170,7 +180,34 @@ def needs_of(
     if any(claim.drifted for claim in obs.claims) and not needs.changed.drift_is_held:
         # The limits may be all that keeps Karpenter from replacing those nodes at once.
         needs = replace(needs, changed=pool)
+    needs = _with_max_age(needs, request, now)
     return replace(needs, fallback=only_drift if only_drift.is_changed else None)
+
+
+def _with_max_age(needs: Needs, request: Request, now: datetime) -> Needs:
+    """Return the needs with the user's limit as ``maxAge``. For a new policy, that is today's expireAfter."""
+    policy = needs.policy
+    if policy is None or policy.age_threshold is not None:
+        return needs
+    if request.max_age is not None:
+        return replace(needs, policy=replace(policy, max_age=request.max_age))
+    if needs.current is not None or policy.max_age is not None:
+        return needs
+    limited = replace(
+        needs, policy=replace(policy, max_age=duration_or_none(needs.pool.expire_after))
+    )
+    # That maxAge has an effect only once expireAfter is longer.
+    return limited if longer_expire_after(limited, now) else needs
+
+
+def longer_expire_after(needs: Needs, now: datetime) -> timedelta | None:
+    """Return the ``expireAfter`` with the recommended reserve, if the NodePool lacks it and can get it."""
+    policy = needs.policy
+    current = duration_or_none(needs.pool.expire_after)
+    if policy is None or policy.max_age is None or current is None or not needs.can_change_template:
+        return None
+    longer = policy.max_age + recommended_reserve(window_figures(policy.windows, now))
+    return longer if longer > current and allows_expire_after(needs.pool, longer) else None
 
 
 def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> Needs:
@@ -226,11 +263,11 @@ def rotates_too_often(policy: Policy, pool: Pool, now: datetime) -> bool:
     return policy.by_calendar and expires and schedule.windows_in_life <= policy.chances
 
 
-def _first_policy(fleet: Fleet, governance: Governance) -> Policy:
+def _first_policy(fleet: Fleet, governance: Governance, request: Request, now: datetime) -> Policy:
     """Return the settings for a NodePool without a valid policy. Policies that conflict pass on theirs."""
     tied = [p for p in fleet.policies if isinstance(p, Policy) and p.name in governance.names]
     if not tied:
-        return RECOMMENDED_POLICY
+        return recommended_policy(request.windows_for(None), now)
     exclusions = tuple(dict.fromkeys(each for policy in tied for each in policy.exclusions))
     return replace(tied[0], name="", exclusions=exclusions)
 

@@ -14,7 +14,7 @@ from typing import Final
 from forecast.model.fleet import Fleet
 from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for, without_drift_block
 from forecast.suggest.budgets import Budgets
-from forecast.suggest.needs import GIB, Needs, Request, disruption_of
+from forecast.suggest.needs import GIB, Needs, Request, disruption_of, longer_expire_after
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
 from hooks.rotation.model.codes import Code
@@ -22,11 +22,17 @@ from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.consolidation import ALWAYS, pauses_between
+from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
+from hooks.rotation.policy.timetable import Timetable
 
 BLOCK_DRIFT: Final = "Block Karpenter's drift, also in Git if the NodePools are there"
 PAUSE: Final = "Pause consolidation around the windows, also in Git if the NodePools are there"
 BLOCK_AND_PAUSE: Final = "Block Karpenter's drift and pause consolidation, also in Git"
+ADD_RESERVE: Final = (
+    "Lengthen expireAfter, so that a blocked node outlives maxAge instead of expiring. This drifts all"
+    " nodes once. To keep expireAfter, run this again with a lower --max-age"
+)
 _GRACE: Final = format_manifest_duration(ASSUMED_GRACE_PERIOD)
 _RETIRED: Final = "retired"
 """An annotation for the template. Its only purpose is to drift the nodes."""
@@ -80,6 +86,7 @@ def pool_changes(
         _raise_limits,
         _label,
         _limit_drains,
+        partial(_add_reserve, now=now),
         partial(_retire, request=request, now=now),
     )
     changes: list[PoolChange] = []
@@ -128,9 +135,7 @@ def _label(needs: Needs, changed: Fleet) -> PoolChange | None:
 
 
 def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
-    # Unless noderotation has taken over drift, Karpenter would replace all nodes at once.
-    is_safe = needs.changed.drift_is_held and needs.policy and needs.policy.rotate_drifted
-    if needs.left_out or not is_safe or needs.pool.termination_grace_period is not None:
+    if not needs.can_change_template or needs.pool.termination_grace_period is not None:
         return None
     purpose = (
         f"Let future drains force-delete Pods after {_GRACE} instead of hanging ({Code.TGP_UNSET})."
@@ -138,6 +143,24 @@ def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
     )
     patch = {"spec": {"template": {"spec": {"terminationGracePeriod": _GRACE}}}}
     return PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)
+
+
+def _add_reserve(needs: Needs, _: Fleet, *, now: datetime) -> PoolChange | None:
+    longer = longer_expire_after(needs, now)
+    if longer is None or needs.policy is None:
+        return None
+    expire_after = format_manifest_duration(longer)
+    other_way = "remove maxAge"
+    if lower := lowered_max_age(Timetable(needs.policy, needs.pool, now)):
+        other_way = f"run this again with --max-age {format_manifest_duration(lower)}"
+    purpose = (
+        f"Lengthen expireAfter to {expire_after}, so that a blocked node outlives maxAge instead of"
+        f" expiring. This drifts all nodes once. To keep expireAfter, {other_way}"
+    )
+    patch = {"spec": {"template": {"spec": {"expireAfter": expire_after}}}}
+    return PoolChange(
+        purpose, patch, required=False, drifts=True, fixes=Code.MAX_AGE_WITHOUT_RESERVE
+    )
 
 
 def _retire(needs: Needs, changed: Fleet, *, request: Request, now: datetime) -> PoolChange | None:

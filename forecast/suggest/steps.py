@@ -8,7 +8,14 @@ from itertools import groupby
 from typing import Final, Literal
 
 from forecast.recommended import CHART_VALUES
-from forecast.suggest.pool_changes import BLOCK_AND_PAUSE, BLOCK_DRIFT, PAUSE, PoolChange
+from forecast.suggest.pool_changes import (
+    ADD_RESERVE,
+    BLOCK_AND_PAUSE,
+    BLOCK_DRIFT,
+    PAUSE,
+    PoolChange,
+)
+from hooks.rotation.model.codes import Code
 
 POLICY_FILE: Final = "policies.yaml"
 
@@ -53,5 +60,7 @@ def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
 
 
 def _topic(change: PoolChange) -> str:
+    if change.fixes is Code.MAX_AGE_WITHOUT_RESERVE:
+        return ADD_RESERVE
     # One step adds all disruption budgets, even if some NodePools need only one kind.
     return BLOCK_AND_PAUSE if change.purpose in {BLOCK_DRIFT, PAUSE} else change.purpose

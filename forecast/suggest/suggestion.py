@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Final
 
 from forecast.check_report import PoolSchedule, Row, build_check_report
 from forecast.model.alone import build_alone
@@ -14,7 +16,7 @@ from forecast.model.pod_risks import EXPLANATIONS, PDB_CLOSES
 from forecast.model.replicas import replicas_of
 from forecast.model.scaled_budgets import scaled_budgets
 from forecast.model.simulated_node import Assumptions
-from forecast.node_life import WORTHWHILE_SAVING
+from forecast.node_life import WORTHWHILE_SAVING, node_life_of
 from forecast.snapshot import Snapshot
 from forecast.suggest.budgets import Budgets, budget_notes, budgets_of
 from forecast.suggest.comparison import (
@@ -25,14 +27,19 @@ from forecast.suggest.comparison import (
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
-from forecast.suggest.needs import Needs, Request, needs_of
+from forecast.suggest.needs import Needs, Request, longer_expire_after, needs_of
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
 from forecast.suggest.steps import Step, steps_of
 from forecast.suggest.tuning import pessimistic, tune
 from forecast.wording import counted, named_pools
+from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.policy.max_age import lowered_max_age
+from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
+
+_LEAST_SAVING: Final = 0.01
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,6 +161,7 @@ def suggest(
         [
             *_policy_notes(drafts, suspended=fleet.suspended),
             *_pool_notes(needs, request),
+            *_max_age_notes(needs, request, now),
             *budget_notes(budgets),
             *_autoscaler_notes(applied.fleet),
             *(
@@ -162,7 +170,7 @@ def suggest(
                 if note.topic not in {"ignored objects", "no policy"}
             ),
         ],
-        _savings([each for each in checked.figures if each.pool in spans]),
+        _savings([each for each in checked.figures if each.pool in spans], needs, now),
         sum(len(before[name].expiries(span)) for name, span in spans.items()),
         list(
             _describe_drift([each for each in needs if each.pool.name in spans], before, after, now)
@@ -252,8 +260,12 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
     new = [(each, each.policy) for each in needs if each.policy and not each.left_out]
     topics = {
         "As you asked, nothing changes for {}.": [e for e in needs if e.is_skipped],
-        "The nodes of {} never expire. To rotate them by age, set ageThreshold to that age.": [
-            e for e, policy in new if e.pool.expire_after is None and policy.age_threshold is None
+        "The nodes of {} never expire. To rotate them by age, add --max-age.": [
+            e
+            for e, policy in new
+            if e.pool.expire_after is None
+            and policy.age_threshold is None
+            and policy.max_age is None
         ],
         "The spec.limits of {} allow no extra node, so Pods wait for each new node (Recreate). To avoid"
         " that, raise the limits and run this again.": [
@@ -275,6 +287,29 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
             yield text.format(named_pools(each.pool.name for each in affected))
 
 
+def _max_age_notes(needs: Sequence[Needs], request: Request, now: datetime) -> Iterator[str]:
+    """Yield why NodePools get no ``maxAge``, although the user has asked for it or their policy is new."""
+    pools_by_text = defaultdict(list)
+    for each in needs:
+        policy = each.policy
+        if policy is None or policy.max_age is not None or each.left_out:
+            continue
+        if policy.age_threshold is not None:
+            if request.max_age is not None:
+                text = (
+                    "--max-age is not applied to {}, because the policy has a fixed ageThreshold."
+                )
+                pools_by_text[text].append(each.pool.name)
+        elif each.current is None and (lower := lowered_max_age(Timetable(policy, each.pool, now))):
+            text = (
+                "The expireAfter of {} cannot safely be lengthened. To give blocked nodes a reserve"
+                f" before it, run this again with --max-age {format_manifest_duration(lower)}."
+            )
+            pools_by_text[text].append(each.pool.name)
+    for text, pools in pools_by_text.items():
+        yield text.format(named_pools(pools))
+
+
 def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
     if found := list(scaled_budgets(fleet, replicas_of(fleet, {}) if fleet.scalers else {})):
         first = found[0]
@@ -285,15 +320,28 @@ def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
         yield f"Warning {PDB_CLOSES}: Pod {first.replica.pod.key} {first.detail}.{more} {advice}"
 
 
-def _savings(pools: Sequence[PoolSchedule]) -> dict[str, str]:
-    changes = {
-        e.pool: change
-        for e in pools
-        if e.life and e.last_windows and (change := e.life.longer_life)
-    }
-    return {
-        pool: f"To rotate {pool} a window later ({change.saving:.0%} less often), {change.description}."
-        " That drifts its nodes."
-        for pool, change in changes.items()
-        if change.saving >= WORTHWHILE_SAVING
-    }
+def _savings(
+    pools: Sequence[PoolSchedule], needs: Sequence[Needs], now: datetime
+) -> dict[str, str]:
+    by_name = {each.pool.name: each for each in needs}
+    savings = {}
+    for entry in pools:
+        if entry.life is None or not entry.last_windows:
+            continue
+        life = entry.life
+        timetable = life.timetable
+        if longer := longer_expire_after(by_name[entry.pool], now):
+            with_reserve = Timetable(
+                timetable.policy, replace(timetable.pool, expire_after=longer), now
+            )
+            life = node_life_of(with_reserve, life.claims, now) or life
+        if (change := life.longer_life) is None:
+            continue
+        saving = f"{change.saving:.0%} less often"
+        advice = f"To rotate {entry.pool} a window later ({saving}), {change.description}."
+        # A few more hours of maxAge drift no node, so even a small saving is worth them.
+        if life.is_limited_by_max_age and change.saving >= _LEAST_SAVING:
+            savings[entry.pool] = advice
+        elif change.saving >= WORTHWHILE_SAVING:
+            savings[entry.pool] = f"{advice} That drifts its nodes."
+    return savings

@@ -56,6 +56,11 @@ from noderotation.progress import progress_reporter
     " Static NodePools and NodePools at their limits are recognized without this flag.",
 )
 @duration_flag(
+    "--max-age",
+    least=SECOND,
+    help="The age that nodes should not exceed. The default for a new policy is today's expireAfter.",
+)
+@duration_flag(
     "--provisioning",
     help="How long a new node usually takes to become Ready. The default is 5m.",
 )

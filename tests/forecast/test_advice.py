@@ -58,11 +58,13 @@ def test_drift_is_blocked_first_and_a_template_change_comes_last() -> None:
         ("install", True),
         ("applyPolicies", True),
         ("changeNodePools", False),
+        ("changeNodePools", False),
     ]
-    first, limits, *_, last = steps
+    first, limits, *_, grace, reserve = steps
     assert ("Drifted" in first["commands"][0], "limits" in limits["commands"][0]) == (True, True)
-    assert "terminationGracePeriod" in last["commands"][0]
-    assert "This drifts all nodes" in last["message"]
+    assert "terminationGracePeriod" in grace["commands"][0]
+    assert "expireAfter" in reserve["commands"][0]
+    assert all("This drifts all nodes" in each["message"] for each in (grace, reserve))
 
 
 @pytest.mark.parametrize(

@@ -61,7 +61,8 @@ def test_the_pause_is_added_once_and_covers_summer_and_winter(
 ) -> None:
     result = suggested(nodepool, flags="--timezone Europe/Berlin")
     assert budgets_after(result, nodepool) == [*kept, DRIFT_BUDGET, pause(0, "6h20m")]
-    assert suggested(*with_changes(result, [nodepool]), *result["policies"])["steps"] == []
+    changed = with_changes(result, [nodepool], optional=True)
+    assert suggested(*changed, *result["policies"])["steps"] == []
 
 
 @pytest.mark.parametrize(

@@ -92,8 +92,8 @@ def limited(name: str, count: int, room: int) -> Object:
     return pool(name, limits={"cpu": 4 * count + room}) | {"status": used}
 
 
-def with_changes(result: Any, objects: list[Object]) -> list[Object]:
-    for change in (each for each in result["nodePoolChanges"] if each["required"]):
+def with_changes(result: Any, objects: list[Object], *, optional: bool = False) -> list[Object]:
+    for change in (each for each in result["nodePoolChanges"] if each["required"] or optional):
         objects = [
             merged(each, change["patch"])
             if each["kind"] == "NodePool" and each["metadata"]["name"] in change["nodePools"]
@@ -119,7 +119,7 @@ def test_the_page_shows_real_output() -> None:
 def test_an_easy_fleet_gets_one_policy_with_the_recommended_settings() -> None:
     done = run("suggest", pool(), pool("web"), *nodes(2, "100h"))
     (document,) = yaml.safe_load_all(done.stdout)
-    assert document["spec"] == policy("02:00-06:00", **RECOMMENDED_SPEC)["spec"]
+    assert document["spec"] == policy("02:00-06:00", **RECOMMENDED_SPEC, maxAge="336h")["spec"]
     assert "# the default hours; see --days" in done.stdout
     assert done.exit_code == 0
     assert done.output.startswith(
@@ -199,7 +199,7 @@ def test_limits_decide_between_surge_recreate_and_a_higher_limit(
 ) -> None:
     result = suggested(limited("api", 2, room), *nodes(2, "100h"))
     assert ("strategy" in settings(result)[0], result["unsolved"]) == (recreate, [])
-    _, *patches = [each["patch"] for each in result["nodePoolChanges"]]
+    _, *patches = [each["patch"] for each in result["nodePoolChanges"] if each["required"]]
     assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
 
 
@@ -236,7 +236,7 @@ def test_a_second_run_prints_the_stored_policies_again() -> None:
     world = [pool(), pool("fixed", replicas=1), *nodes(8, "200h")]
     first = suggested(*world, flags=HOUR)
     stored = [each | {"metadata": each["metadata"] | {"uid": "1"}} for each in first["policies"]]
-    second = suggested(*with_changes(first, world), *stored)
+    second = suggested(*with_changes(first, world, optional=True), *stored)
     assert (second["policies"], second["nodePoolChanges"]) == (first["policies"], [])
 
 
@@ -290,8 +290,13 @@ def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() 
         "To rotate api a window later (33% less often), raise expireAfter to 342h. That drifts its nodes.",
         "--days Wed,Sat",
     )
-    assert f"ageThreshold: calendar # {advice}" in run(f"suggest {flags}", pool()).stdout
-    assert advice in suggested(pool(), flags=flags)["notes"]
+    existing = (pool(), policy("02:00-06:00", ageThreshold="calendar"))
+    assert f"ageThreshold: calendar # {advice}" in run(f"suggest {flags}", *existing).stdout
+    assert advice in suggested(*existing, flags=flags)["notes"]
+    new = run(f"suggest {flags}", pool()).stdout
+    assert (
+        "maxAge: 336h # To rotate api a window later (25% less often), raise maxAge to 342h." in new
+    )
     assert "fewer nodes" not in run(f"suggest {flags}", pool(life="342h")).output
 
 
@@ -299,7 +304,9 @@ def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.Mon
     monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())
     assert len(done.stderr.splitlines()) <= 24, done.stderr
-    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 3
+    assert "Lengthen expireAfter beyond maxAge, or keep it and lower" in prose(done.stderr)
+    # The NodePools have four different lifetimes, and one of them needs Recreate.
+    assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 5
 
 
 @pytest.fixture
@@ -350,7 +357,7 @@ def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
     done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
     commands = (line for line in done.stderr.splitlines() if "kubectl" in line)
-    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [7, 7, 6, 4]
+    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [7, 7, 6, 4, 8]
 
 
 def test_every_setting_survives_the_way_through_yaml() -> None:

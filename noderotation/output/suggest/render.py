@@ -22,7 +22,7 @@ from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
-from noderotation.output.layout import Screen, printable, table_lines
+from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
 from noderotation.output.suggest.manifest import (
     Fields,
@@ -74,7 +74,9 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
         comments["  minRotationChances:"] = "expireAfter is too short for a higher value."
     comments["  jobs:"] = _jobs_caveat(draft)
     savings = (suggestion.savings.get(each.pool.name) for each in draft.members)
-    comments["  ageThreshold:"] = " ".join(filter(None, savings))
+    comments["  maxAge:" if draft.policy.max_age else "  ageThreshold:"] = " ".join(
+        filter(None, savings)
+    )
     if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
         DEFAULT_WINDOW,
     ):
@@ -99,7 +101,26 @@ def verdict_text(suggestion: Suggestion) -> str:
 
 def details_text(suggestion: Suggestion) -> str:
     """Return the changes to policies and NodePools, and the unsolved problems, as YAML comments."""
-    return "\n".join(_detail_lines(suggestion, suggestion.steps, _describe_unsolved(suggestion)))
+    unsolved = _describe_unsolved(suggestion)
+    lines = _detail_lines(suggestion, suggestion.steps, unsolved)
+    if len(verdict_text(suggestion).splitlines()) + len(lines) > SCREEN_HEIGHT:
+        lines = _detail_lines(suggestion, _with_template_steps_merged(suggestion), unsolved)
+    return "\n".join(lines)
+
+
+def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
+    """Return the steps with one sentence in place of the commands, if ``expireAfter`` needs several."""
+    fixed = [change.fixes for change in suggestion.changes]
+    if fixed.count(Code.MAX_AGE_WITHOUT_RESERVE) <= 1:
+        return suggestion.steps
+    commands = {change.command for change in suggestion.changes if change.fixes}
+    limit = f"Set terminationGracePeriod ({Code.TGP_UNSET}). " if Code.TGP_UNSET in fixed else ""
+    message = (
+        f"{limit}Lengthen expireAfter beyond maxAge, or keep it and lower --max-age. A template change"
+        " drifts all nodes once. `--output json` has the commands."
+    )
+    others = [step for step in suggestion.steps if commands.isdisjoint(step.commands)]
+    return [*others, Step("changeNodePools", message, required=False)]
 
 
 def brief_text(suggestion: Suggestion) -> str:
