@@ -12,6 +12,7 @@ spec:
   ageThreshold: calendar
   rotateAhead: true
   rotateDrifted: true
+  drift: {soak: 20h, deadline: 168h}
   surge:
     matchNodeRequirements:
       required: [topology.kubernetes.io/zone, kubernetes.io/arch]

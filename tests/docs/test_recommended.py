@@ -54,6 +54,14 @@ def test_get_started_has_it() -> None:
     assert [each["value"] for each in json.loads(pause_consolidation.split("'")[1])] == [pause]
 
 
+def test_get_started_has_the_max_age_and_the_reserve_of_suggest() -> None:
+    (commands,) = blocks(START, "sh", "Set a maximum age")
+    for_policy, for_pools = (json.loads(line.split("'")[1]) for line in commands.splitlines())
+    result = suggested(pool(life="720h"))
+    assert for_policy["spec"]["maxAge"] == result["policies"][0]["spec"]["maxAge"]
+    assert for_pools == result["nodePoolChanges"][-1]["patch"]
+
+
 def test_the_production_guide_ends_with_it() -> None:
     assert values_in("".join(blocks("docs/day-one.md", "sh"))) == VALUES
 
@@ -80,7 +88,7 @@ def test_the_example_cluster_has_it() -> None:
 
 def test_suggest_starts_from_it() -> None:
     result = suggested(pool(), node("a", "200h"))
-    add_budgets, install, _ = result["steps"]
+    add_budgets, install, _, _ = result["steps"]
     assert [settings_of(each["spec"]) for each in result["policies"]] == [RECOMMENDED_SPEC]
     default, pause = advised_budgets(*result["policies"], pool())["api"]
     budgets = json.dumps([default, DRIFT_BUDGET, pause], separators=(",", ":"))
