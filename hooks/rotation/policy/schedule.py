@@ -57,7 +57,7 @@ class Schedule(WindowFigures):
     """The youngest age at which a node is due without ``maxAge``, or None if it never is."""
     max_age_threshold: timedelta | None = None
     """The youngest age at which ``maxAge`` makes a node due, or None if it does not precede the expiry."""
-    shortest_max_age: timedelta = ZERO
+    shortest_max_age: timedelta = field(default=ZERO, compare=False)
     """The age by which every node has had a window and the time for its rotation."""
     windows_in_reserve: int = 0
     """The fewest usable windows that a node has between ``maxAge`` and its expiry."""

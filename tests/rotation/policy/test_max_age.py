@@ -10,6 +10,7 @@ import pytest
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.last_chance import Queued, last_chances
+from hooks.rotation.policy.max_age import allows_expire_after, lowered_max_age
 from hooks.rotation.policy.schedule import compute_schedule, overdue_from
 from hooks.rotation.policy.timetable import Timetable
 from tests.rotation.policy.test_due import ALWAYS, POOL, SATURDAYS, claim, exclude, span, utc
@@ -85,3 +86,12 @@ def test_the_schedule_states_the_earlier_age(
     policy = replace(NIGHTLY, max_age=max_age, by_calendar=True)
     schedule = compute_schedule(policy, replace(POOL, expire_after=life), BORN)
     assert (schedule.due_age, schedule.chances) == (due_age, chances)
+
+
+def test_a_built_in_node_pool_allows_no_other_expire_after() -> None:
+    assert allows_expire_after(POOL, span(15))
+    assert not allows_expire_after(replace(POOL, built_in=True), span(15))
+
+
+def test_nodes_that_never_expire_need_no_lower_max_age() -> None:
+    assert lowered_max_age(Timetable(NIGHTLY, replace(POOL, expire_after=None), BORN)) is None
