@@ -54,7 +54,9 @@ def draw(seed: int) -> Cluster:
         lifetime=90 * DAY,
         days=lot.choice((EVERY_DAY, ("Mon", "Wed", "Fri"), ("Wed", "Sat"))),
     )
-    cluster = Variant(recommended=True, max_age=True).applied_to(cluster.with_default_consolidation())
+    cluster = Variant(recommended=True, max_age=True).applied_to(
+        cluster.with_default_consolidation()
+    )
     return replace(cluster, duration=_bound(cluster, stop))
 
 

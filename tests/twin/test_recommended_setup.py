@@ -5,7 +5,6 @@ The workloads arrive on Monday afternoon, and there is a window every night from
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -41,15 +40,6 @@ pytestmark = pytest.mark.slow
 def cluster_of(*arrivals: Arrival, until: timedelta, lifetime: timedelta = 30 * DAY) -> Cluster:
     cluster = Cluster(arrivals, duration=until, lifetime=lifetime, days=EVERY_DAY)
     return Variant(recommended=True).applied_to(cluster).with_default_consolidation()
-
-
-def why_not_rotated(run: Timeline, claims: Collection[str]) -> str:
-    """Return the reasons with which the NodeClaims have missed their latest window."""
-    reasons = {}
-    for message in run.messages("WindowMissed"):
-        if (claim := message.split()[1]) in claims:
-            reasons[claim] = message.partition("Reason: ")[2].partition(".")[0]
-    return ", ".join(sorted(set(reasons.values())))
 
 
 def unpatched(run: Timeline) -> list[str]:
