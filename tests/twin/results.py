@@ -9,8 +9,9 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from simulator.cluster.scheduling.resources import amounts_of
-from tests.twin.clusters import Setup
+from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import group_of
+from tests.twin.finishing_rules import unfinished_business
 from tests.twin.measures import Outage, harm_by_workload, long_outages, measure
 from tests.twin.move_rules import limit_of
 from tests.twin.standstill import measure_standstill
@@ -59,6 +60,7 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
     requests = (pod["spec"]["containers"][0]["resources"]["requests"] for pod in pods)
     requested = sum(amounts_of(each)["cpu"] for each in requests)
     allocatable = sum(amounts_of(node["status"]["allocatable"])["cpu"] for node in nodes)
+    is_ordinary = group_of(cluster.seed) is Group.ORDINARY and "drift" in cluster.features
     return Result(
         seed=cluster.seed,
         group=group_of(cluster.seed).value,
@@ -68,7 +70,7 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
         requested_share=float(requested / allocatable),
         windows_a_week=len(cluster.days),
         default_consolidation=cluster == cluster.with_default_consolidation(),
-        breaches=breaches(ours, alone),
+        breaches=breaches(ours, alone) + (unfinished_business(ours) if is_ordinary else []),
         measures={
             setup.value: {**measure(run), **measure_standstill(run)} for setup, run in runs.items()
         },

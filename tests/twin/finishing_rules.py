@@ -1,0 +1,51 @@
+"""The further rules for clusters without an incident: every rollout finishes, and nobody is needed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from simulator.cluster.controllers.conditions import is_true
+from simulator.cluster.controllers.images import MISSING_IMAGES, listed
+from simulator.cluster.durations import timedelta_of
+from simulator.cluster.objects import Obj, is_terminating, name_of
+from tests.twin.clusters import HOUR
+from tests.twin.standstill import uncalled_pages
+from tests.twin.timeline import Timeline, is_work, node_of
+
+
+def unfinished_business(run: Timeline) -> list[str]:
+    """Return every breach of these rules in the run with noderotation."""
+    return [
+        *(f"command: {each.text}" for each in run.commands),
+        *(f"page: {each.alert} on {each.at:%a %d %b %H:%M}" for each in uncalled_pages(run)),
+        *(f"unpatched: {text}" for text in _late_patches(run)),
+    ]
+
+
+def _late_patches(run: Timeline) -> Iterator[str]:
+    """Yield each node that has outlived the first window after its drift deadline without an excuse."""
+    deadline = timedelta_of(run.cluster.features["drift"]["deadline"])
+    for life in run.lives("NodeClaim"):
+        drifted = life.first(lambda claim: is_true(claim, "Drifted"))
+        later = (e for e in run.cluster.windows if drifted and e.start >= drifted.at + deadline)
+        window = next(later, None)
+        # A move continues for an hour after its window.
+        if window is None or (end := window.end + HOUR) > run.cluster.end:
+            continue
+        claim = life.before(end)
+        if claim is None or is_terminating(claim):
+            continue
+        node = claim["status"]["nodeName"]
+        pods = (pod for pod in run.before("Pod", end) if is_work(pod) and node_of(pod) == node)
+        if not any(_is_excuse(run, pod, end) for pod in pods):
+            yield f"NodeClaim {name_of(claim)} was still there after {window.end:%a %d %b %H:%M}"
+
+
+def _is_excuse(run: Timeline, pod: Obj, at: datetime) -> bool:
+    """Return whether the Pod cannot start elsewhere, or may never be forced."""
+    image = pod["spec"]["containers"][0]["image"]
+    if any(image in listed(node, MISSING_IMAGES) for node in run.before("Node", at)):
+        return True
+    # Without a terminationGracePeriod, nothing can force a Pod.
+    return run.cluster.grace is None and run.is_blocked(pod, at)
