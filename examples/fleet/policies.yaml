@@ -1,5 +1,5 @@
 # Edit these policies, then run `noderotation plan examples/fleet` to see how the plan changes.
-# The policy "shop" has the recommended settings. The policy "search" is too weak for its NodePool.
+# The policy "shop" has the recommended settings, except maxAge. The policy "search" is too weak for its NodePool.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
