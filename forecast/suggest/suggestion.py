@@ -60,7 +60,10 @@ class Suggestion:
     """How far the forecast looks ahead, by NodePool name."""
     notes: Sequence[str]
     savings: Mapping[str, str]
-    """The advice for each NodePool whose nodes expire just before one more window, by NodePool name."""
+    """The advice for each NodePool whose nodes expire just before one more window, by NodePool name.
+
+    Each text continues the words "To rotate POOL".
+    """
     expiring_today: int
     """The number of nodes that expire in the NodePools of ``drafts`` if nothing is changed."""
     drift: Sequence[str]
@@ -338,7 +341,7 @@ def _savings(
         if (change := life.longer_life) is None:
             continue
         saving = f"{change.saving:.0%} less often"
-        advice = f"To rotate {entry.pool} a window later ({saving}), {change.description}."
+        advice = f"a window later ({saving}), {change.description}."
         # A few more hours of maxAge drift no node, so even a small saving is worth them.
         if life.is_limited_by_max_age and change.saving >= _LEAST_SAVING:
             savings[entry.pool] = advice

@@ -300,6 +300,12 @@ def test_a_few_more_hours_of_life_are_advised_where_they_reach_another_window() 
     assert "fewer nodes" not in run(f"suggest {flags}", pool(life="342h")).output
 
 
+def test_nodepools_with_the_same_advice_share_one_comment() -> None:
+    text = run("suggest --days Wed,Sat", pool(), pool("web")).stdout
+    assert "maxAge: 336h # To rotate NodePools api, web a window later" in text
+    assert text.count("a window later") == 1
+
+
 def test_the_summary_of_a_large_fleet_fits_on_one_screen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     done = run("suggest", *large_fleet())

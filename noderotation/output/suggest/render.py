@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from forecast.model import causes
@@ -73,10 +73,8 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     if draft.policy.chances < (draft.origin or DEFAULT_POLICY).chances:
         comments["  minRotationChances:"] = "expireAfter is too short for a higher value."
     comments["  jobs:"] = _jobs_caveat(draft)
-    savings = (suggestion.savings.get(each.pool.name) for each in draft.members)
-    comments["  maxAge:" if draft.policy.max_age else "  ageThreshold:"] = " ".join(
-        filter(None, savings)
-    )
+    savings = _describe_savings(suggestion, draft.names)
+    comments["  maxAge:" if draft.policy.max_age else "  ageThreshold:"] = " ".join(savings)
     if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
         DEFAULT_WINDOW,
     ):
@@ -84,6 +82,17 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     for line in yaml_lines(_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
+
+
+def _describe_savings(suggestion: Suggestion, pools: Iterable[str]) -> Iterator[str]:
+    """Yield how to rotate the named NodePools less often. NodePools with the same advice share it."""
+    pools_by_advice = defaultdict(list)
+    for pool in pools:
+        if advice := suggestion.savings.get(pool):
+            pools_by_advice[advice].append(pool)
+    for advice, names in pools_by_advice.items():
+        subject = names[0] if len(names) == 1 else named_pools(names)
+        yield f"To rotate {subject} {advice}"
 
 
 def _jobs_caveat(draft: Draft) -> str:
@@ -390,7 +399,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             *_describe_edits(suggestion),
             *suggestion.drift,
             *filter(None, map(_jobs_caveat, suggestion.drafts)),
-            *suggestion.savings.values(),
+            *_describe_savings(suggestion, suggestion.savings),
             *suggestion.notes,
         ],
     }
