@@ -166,8 +166,12 @@ def command(
     (POOL) or give --all-pools, and select nodes with --image, --drifted or --created-before. A node must
     match all of these flags that you give. Nodes that are created later are never selected.
 
-    The rotations still respect PodDisruptionBudgets, pauses and all safety checks. They also wait for a
-    maintenance window, unless you add --now for a rollback or an urgent patch.
+    The rotations still respect PodDisruptionBudgets, pauses, holds and all safety checks. They also wait
+    for a maintenance window, unless you add --now for a rollback or an urgent patch. To roll back, pin the
+    good image in the node class first, and pass the bad one as --image.
+
+    The command needs a cluster, even with --dry-run. To preview a request on files, without --now, run
+    `noderotation plan FILE --rotate-image ID`.
     """
     selectors, by, zone = wish
     _check_combination(selectors, cancel=cancel, has_deadline=by is not None)

@@ -58,7 +58,8 @@ from noderotation.progress import progress_reporter
 @duration_flag(
     "--max-age",
     least=SECOND,
-    help="The age that nodes should not exceed. The default for a new policy is today's expireAfter.",
+    help="The age by which nodes should be rotated, such as 23d. A blocked node can exceed it until its"
+    " expireAfter. The default for a new policy is today's expireAfter, if that can be lengthened.",
 )
 @duration_flag(
     "--provisioning",
