@@ -35,7 +35,7 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, is_retired, unrotatable_findings
 from hooks.rotation.policy.windows import window_figures
 from hooks.rotation.policy.zones import fixed_offset_hint
-from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
+from hooks.rotation.reports.held_by import HeldBy, policy_held_by, pool_held_by
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,9 +139,7 @@ def build_check_report(
         else:
             blockers = policy_held_by(governance.policy, now, suspended=inputs.suspended)
             result.notes += [
-                Note(
-                    f"No rotation starts in NodePool {pool.name}, because {blocker.why}.", pool.name
-                )
+                _blocker_note(pool, blocker)
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, claims, now)
@@ -165,6 +163,15 @@ def build_check_report(
         result.notes.append(Note(text))
     result.notes += map(Note, _orphaned_claim_notes(inputs))
     return result
+
+
+def _blocker_note(pool: Pool, blocker: HeldBy) -> Note:
+    """Return a note that says why no rotation starts in the NodePool."""
+    text = f"No rotation starts in NodePool {pool.name}, because {blocker.why}."
+    # A hold usually ends by itself, so the user would not expect a forecast without any rotation.
+    if blocker.word == "holdWhile":
+        text += " Forecasts assume that this hold lasts."
+    return Note(text, pool.name)
 
 
 def _report_ungoverned_pool(

@@ -200,7 +200,8 @@ def _rotation_time(lives: Sequence[SimulatedNode], now: datetime) -> str:
     end = max((each.end or each.start for each in usual), default=now)
     text = f"within {roughly(end - now)}"
     if blocked := len(rotations) - len(usual):
-        text += f", apart from {blocked:,} with blocked Pods"
+        last_end = max(each.end or each.start for each in rotations)
+        text += f", apart from {blocked:,} with blocked Pods (within {roughly(last_end - now)})"
     return text
 
 

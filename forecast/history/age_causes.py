@@ -130,7 +130,9 @@ def _why_not_gone(
     elif expires is None:
         yield AgeCause("NoExpiry", "The node has no expireAfter.")
     elif max_age is not None and created + max_age <= passed:
-        summary = f"maxAge forces no drain, and expireAfter is {format_age(expires - created)}."
+        summary = (
+            f"A node can outlive maxAge until its expireAfter of {format_age(expires - created)}."
+        )
         detail = f"The node expires at {format_timestamp(expires)}." if age.state == RUNNING else ""
         yield AgeCause("ExpireAfterTooLong", summary, detail)
     else:

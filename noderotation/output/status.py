@@ -158,6 +158,11 @@ def _next_step(pool: PoolStatusReport) -> str:
         return "To continue, set spec.suspend to false."
     if pool.reason is Reason.MOVED_PODS_FAILING:
         return causes.advice_for(Cause(pool.reason), pool.pool)
+    if pool.reason is Reason.ON_HOLD:
+        return (
+            "End the incident, or correct the query. Until then, no node is rotated, even on its last"
+            " chance. The forecast assumes that the hold lasts."
+        )
     return ""
 
 

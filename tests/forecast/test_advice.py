@@ -15,6 +15,7 @@ from tests.forecast.dumps import (
     budget,
     deployment,
     node,
+    ours,
     planned,
     pod,
     policy,
@@ -231,7 +232,15 @@ def test_a_protected_job_does_not_make_other_nodepools_rotate_far_too_often() ->
 def test_the_time_for_a_new_image_leaves_out_the_blocked_nodes() -> None:
     world = policy(rotateDrifted=True), pool(disruption=NO_DRIFT), *nodes(3, "300h")
     text = said("plan --new-image", *world, pod("db", "api-0", KEPT))
-    assert "rotates them within 2h40m, apart from 1 with blocked Pods" in text
+    assert "rotates them within 2h40m, apart from 1 with blocked Pods (within " in text
+
+
+def test_a_hold_gives_a_next_step_and_says_that_the_forecast_assumes_it_lasts() -> None:
+    hold = {"name": "alerts", "since": at("-9h"), "at": at("-9h"), "series": "ALERTS{}"}
+    holding = policy(safety={"holdWhile": [{"name": "alerts", "query": "ALERTS"}]})
+    world = holding, pool(marks=ours(hold=json.dumps(hold))), node("a", "300h")
+    assert "Forecasts assume that this hold lasts." in said("plan", *world)
+    assert "End the incident, or correct the query." in said("status", *world)
 
 
 def scaled(fewest: int, **limit: object) -> list[Object]:
