@@ -59,7 +59,7 @@ LAST_CHANCE = Fired(
     "In the last hour, noderotation drained 1 node(s) of NodePool api although a"
     " safety check had found a risk,"
     " such as a running Job or a PodDisruptionBudget that allows no eviction."
-    " Waiting any longer would have let a node expire. Check the workloads of the Pods that the"
+    " A node was about to expire, or past its drift deadline. Check the workloads of the Pods that the"
     " LastChance Events name: `kubectl get events -n default --field-selector reason=LastChance`.",
 )
 HEALTH_UNKNOWN = Fired(

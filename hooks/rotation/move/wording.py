@@ -135,6 +135,6 @@ def describe_next_attempt(wait: Wait) -> str:
 def return_advice(pool: str) -> str:
     """Return what the user can do after a move in the NodePool has gone back, without the final period."""
     return (
-        "Fix the cause. The wait ends when the workload has started a Pod elsewhere, or when you run"
-        f" `noderotation resume {pool}`"
+        "Fix the cause. noderotation tries again by itself, and sooner if the workload starts a Pod"
+        f" elsewhere. To skip the wait, run `noderotation resume {pool}`"
     )

@@ -237,7 +237,7 @@ spec:
               In the last hour, noderotation drained {{ printf "%.0f" $value }} node(s) of NodePool {{ $labels.nodepool }}
               although a safety check had found a risk,
               such as a running Job or a PodDisruptionBudget that allows no eviction.
-              Waiting any longer would have let a node expire. Check the workloads of
+              A node was about to expire, or past its drift deadline. Check the workloads of
               the Pods that the LastChance Events name: `kubectl get events -n default --field-selector
               reason=LastChance`.
             runbook_url: docs/runbook.md#noderotationlastchance
