@@ -60,7 +60,8 @@ def quota(night: BadNight) -> None:
     single = night.deployment("single", "500m")
     single["spec"]["template"]["spec"]["priorityClassName"] = name
     night.add_node(single, night.deployment("web", "500m", replicas=2))
-    night.request_rotation()
+    # The Pod stops first after a third of this time.
+    night.request_rotation("60s")
     _is_restarted_once(night, single)
 
 

@@ -42,7 +42,10 @@ def with_outcome(
         return _failed(workload, Sign.RELAPSED, cause, now)
     is_late = _is_late(workload, safety.recovery_timeout, now)
     lacks_a_lock = is_late and may_force and overlap.may_lack_a_lock(workload)
-    if move.is_advancing and (lacks_a_lock or overlap.is_refused_by_quota(reader, workload)):
+    lacks_quota = overlap.is_refused_by_quota(
+        reader, workload, safety.recovery_timeout, now, may_force=may_force
+    )
+    if move.is_advancing and (lacks_a_lock or lacks_quota):
         return overlap.stopping_first(workload, now)
     if is_late:
         return _outcome_of_late(reader, workload, now)

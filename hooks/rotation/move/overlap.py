@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.eviction import refusing_budgets
@@ -27,16 +27,24 @@ _REQUESTS: Final = frozenset({"cpu", "memory", "ephemeral-storage"})
 """The resources whose requests a quota can also name without the prefix ``requests.``."""
 
 
-def is_refused_by_quota(reader: Reader, workload: Progress) -> bool:
-    """Return whether a ResourceQuota refuses the second Pod, and would accept it without the first."""
+def is_refused_by_quota(
+    reader: Reader, workload: Progress, timeout: timedelta, now: datetime, *, may_force: bool
+) -> bool:
+    """Return whether a ResourceQuota keeps refusing the second Pod, and would accept it without the first.
+
+    ``timeout`` is ``recoveryTimeout``. With ``may_force``, a PDB that refuses the eviction does not count.
+    """
     if not _is_waiting_for_restart(workload) or workload.replacements:
+        return False
+    # Another restart in the namespace may be using the quota's room for a moment.
+    if not workload.is_refused_for(timeout / 3, now):
         return False
     pod = workload.to_move[0]
     controller = reader.controller(*workload.record.workload.identity)
     if controller is None or not has_room_without(pod, controller.problem):
         return False
-    # Only a second Pod could open such a PDB, so its restart must stay.
-    return not refusing_budgets(pod, budgets_of(reader, (pod,)))
+    # Only a second Pod could open such a PDB, so its restart must stay unless Karpenter may force the Pod.
+    return may_force or not refusing_budgets(pod, budgets_of(reader, (pod,)))
 
 
 def has_room_without(pod: Pod, refusal: str) -> bool:

@@ -52,6 +52,27 @@ def test_that_restart_waits_for_a_scout_which_meets_the_bad_image_first() -> Non
     assert not any(each.startswith("Deployment") for each in leftovers(run))
 
 
+def test_two_restarts_take_turns_in_a_quota_that_has_room_for_one() -> None:
+    def create(it: App) -> None:
+        it.create("v1", "ResourceQuota", {"hard": {"pods": "3"}})
+        for member in ("a", "b"):
+            template = it.template(SMALL)
+            template["metadata"]["labels"]["member"] = member
+            it.deploy(1, template)
+        it.declare(needs=2)
+
+    run = night(Arrival("team", create, ZERO), WEB)
+    assert (remaining_old_nodes(run), leftovers(run)) == ([], [])
+    assert (seconds_down(run), run.messages("PodStopsFirst")) == (0, [])
+
+
+def test_a_forced_pod_with_a_full_quota_leaves_no_unfinished_rollout() -> None:
+    strict = Arrival("quota", lambda it: it.budget(minAvailable=1), MINUTE)
+    run = night(QUOTA, strict, WEB, like=LAST_NIGHT, until=5 * HOUR)
+    assert (remaining_old_nodes(run), leftovers(run)) == ([], [])
+    assert 0 < seconds_down(run) < 60
+
+
 def test_a_pod_stays_if_its_quota_has_no_room_even_without_it() -> None:
     def lower(it: App) -> None:
         it.api.patch("ResourceQuota", "one-pod", {"spec": {"hard": {"pods": "0"}}}, it.name)
