@@ -96,6 +96,8 @@ class FailedWorkload:
     versions: tuple[str, ...] = ()
     may_lack_a_lock: bool = False
     """Whether a second Pod ran without an error, but was not Ready beside the workload's only Pod."""
+    is_outage: bool = False
+    """Whether the attempt has taken the workload down."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,6 +154,7 @@ class MoveState:
                 workload=each.workload._replace(ready=0, unready=0),
                 versions=each.versions,
                 may_lack_a_lock=each.stake is Stake.ONE_RESTART and each.sign is Sign.NOT_READY,
+                is_outage=each.stake >= Stake.OUTAGE,
             )
             for each in failed
         )

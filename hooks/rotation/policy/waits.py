@@ -88,6 +88,9 @@ def wait_after_returns(
     latest = returns[-1].at
     until = calendar.window_over(latest)
     earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(calendar, returns))))
+    # An outage for the workload's own fault would only be repeated, even in a last window.
+    if any(each.is_outage and each.points_to is Cause.WORKLOAD for each in returns[-1].failures):
+        earliest = max(earliest, until)
     counted = [each for each in returns if latest < deadline or each.at >= deadline]
     if len(counted) > 1:
         until = _next_week(calendar, latest)

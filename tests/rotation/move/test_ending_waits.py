@@ -134,6 +134,13 @@ def test_the_back_off_in_the_last_window_doubles() -> None:
     assert [wait // (10 * MINUTE) for wait in waits] == [3, 6]
 
 
+def test_the_last_window_takes_a_statefulset_without_its_image_down_only_once() -> None:
+    database = service("db", kind="StatefulSet")
+    run = night(database, without_image("db"), like=LAST_NIGHT, until=5 * HOUR)
+    assert len(run.moves) == 1
+    assert seconds_down(run) < 20 * 60
+
+
 def test_a_newer_image_ends_the_return_of_a_bad_one_without_a_command() -> None:
     arrivals = (*on_own_nodes(2), at(20 * MINUTE, faults.bad_image, lasts=36 * HOUR))
     run = night(*arrivals, like=FOR_DRIFT, until=2 * DAY + 3 * HOUR)
