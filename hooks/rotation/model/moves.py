@@ -159,8 +159,10 @@ class MoveState:
             for each in failed
         )
         # The members of a quorum count as one workload.
-        distinct = {(each.key, each.points_to): each for each in found}
-        return tuple(distinct.values())[:_MAX_FAILURES]
+        distinct = list({(each.key, each.points_to): each for each in found}.values())
+        # The alerts know only the recorded workloads, and those that are down are moved last.
+        outages = [each for each in distinct[_MAX_FAILURES:] if each.is_outage]
+        return (*distinct[:_MAX_FAILURES], *outages[:_MAX_FAILURES])
 
     @property
     def total_pods(self) -> int:

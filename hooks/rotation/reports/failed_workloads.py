@@ -36,7 +36,9 @@ def find_troubles(view: View) -> tuple[Trouble, ...]:
     failures = list(_failures_of_returns(view))
     drained = _failures_of_drains(view)
     moved = [failure.workload for _, failure in failures if failure.workload is not None]
-    latest = list(dict.fromkeys((*moved, *drained)))[:MAX_READ_WORKLOADS]
+    superseded = (each for each in reversed(view.pool.returns.moves) if each.superseded)
+    stranded = [workload for each in superseded for workload in _taken_down_by(each)]
+    latest = list(dict.fromkeys((*moved, *drained, *stranded)))[:MAX_READ_WORKLOADS]
     health = {workload: _read_health(view, workload) for workload in latest}
     down = [workload for workload in latest if _is_down(view, workload, health[workload])]
     troubles = []
@@ -51,7 +53,19 @@ def find_troubles(view: View) -> tuple[Trouble, ...]:
         # The record of a workload that has recovered stays until the next window.
         elif found is None or found.ready < found.size:
             troubles.append(Trouble("", workload, Urgency.NONE))
+    # A newer revision ends the wait after a return, but it restarts no Pod.
+    reported = {*moved, *drained}
+    troubles += (Trouble("", each, Urgency.WORKLOAD_DOWN) for each in down if each not in reported)
     return tuple(troubles)
+
+
+def has_lasting_outage(view: View, entry: Return) -> bool:
+    """Return whether a workload that the move has taken down is still down."""
+    return any(_is_down(view, each, _read_health(view, each)) for each in _taken_down_by(entry))
+
+
+def _taken_down_by(entry: Return) -> list[Workload]:
+    return [e.workload for e in entry.failures if e.is_outage and e.workload is not None]
 
 
 def _failures_of_returns(view: View) -> Iterator[tuple[Return, FailedWorkload]]:

@@ -26,6 +26,7 @@ from hooks.rotation.move.repairs import is_repaired
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
+from hooks.rotation.reports.failed_workloads import has_lasting_outage
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
@@ -78,7 +79,10 @@ def _is_current(view: View, entry: Return) -> bool:
         return True
     # The change that failed has been taken back, so the node may not need a rotation for a long time.
     is_taken_back = entry.drifted and not claim.drifted
-    return not is_taken_back or claim.move is not None
+    if not is_taken_back or claim.move is not None:
+        return True
+    # A rollback restarts no Pod, so the alert and the way back are still needed.
+    return has_lasting_outage(view, entry)
 
 
 def _without_repairs(view: View, policy: Policy, entries: Sequence[Return]) -> list[Return]:

@@ -16,6 +16,7 @@ from tests.rotation.move.nights import (
     MOVE_FIRST,
     NEW_IMAGE,
     OPENS,
+    ZERO,
     at,
     at_the_end,
     events,
@@ -29,10 +30,10 @@ from tests.rotation.move.nights import (
 )
 from tests.twin import catalogue
 from tests.twin import passing_faults as faults
-from tests.twin.apps import REGISTRY, App
+from tests.twin.apps import REGISTRY, SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
 from tests.twin.measures import FORCED, measure
-from tests.twin.timeline import DO_NOT_DISRUPT, Timeline
+from tests.twin.timeline import DO_NOT_DISRUPT, OWN_ALARM, Timeline
 
 LONG_LIVED = replace(MOVE_FIRST, lifetime=90 * DAY)
 FOR_DRIFT = with_features(LONG_LIVED, rotateDrifted=True)
@@ -187,3 +188,33 @@ def test_without_a_drift_deadline_or_with_expire_that_blocker_stays() -> None:
     for like in (FOR_DRIFT, with_features(WITH_DEADLINE, safety={"onLastChance": "Expire"})):
         run = night(HELD, NEW_IMAGE, like=like, until=55 * HOUR)
         assert (run.drains, measure(run)[FORCED]) == ([], 0)
+
+
+def has_open_page(run: Timeline) -> bool:
+    return any(page.alert != OWN_ALARM and page.resolved is None for page in run.pages)
+
+
+def test_a_workload_that_stays_down_pages_although_three_others_have_failed_before_it() -> None:
+    def create(it: App) -> None:
+        template = it.template(SMALL)
+        template["spec"]["containers"][0]["imagePullPolicy"] = "Always"
+        it.deploy(1, template, "StatefulSet")
+
+    others = [service(name, cpu="100m") for name in "abc"]
+    faulty = map(without_image, ("a", "b", "c", "db"))
+    run = night(service("web", 2), *others, Arrival("db", create, ZERO), *faulty)
+    assert run.moves[0].failed == {"a", "b", "c", "db"}
+    assert has_open_page(run)
+
+
+@pytest.mark.parametrize("image", ["first", "newer"])
+def test_another_image_does_not_end_the_page_for_a_workload_that_is_still_down(image: str) -> None:
+    def set_image(it: App) -> None:
+        it.api.patch("KWOKNodeClass", it.pool, {"spec": {"image": image}})
+
+    # This PDB keeps the failed Pod from going back.
+    database = service("db", kind="StatefulSet", pdb={"maxUnavailable": 1})
+    bad = at(20 * MINUTE, faults.bad_image, lasts=99 * DAY)
+    run = night(database, bad, at(6 * HOUR, set_image), like=FOR_DRIFT, until=8 * HOUR)
+    assert seconds_down(run) > 6 * 3600
+    assert has_open_page(run)
