@@ -96,6 +96,8 @@ class FailedWorkload:
     versions: tuple[str, ...] = ()
     may_lack_a_lock: bool = False
     """Whether a second Pod ran without an error, but was not Ready beside the workload's only Pod."""
+    is_outage: bool = False
+    """Whether the attempt has taken the workload down."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,12 +154,15 @@ class MoveState:
                 workload=each.workload._replace(ready=0, unready=0),
                 versions=each.versions,
                 may_lack_a_lock=each.stake is Stake.ONE_RESTART and each.sign is Sign.NOT_READY,
+                is_outage=each.stake >= Stake.OUTAGE,
             )
             for each in failed
         )
         # The members of a quorum count as one workload.
-        distinct = {(each.key, each.points_to): each for each in found}
-        return tuple(distinct.values())[:_MAX_FAILURES]
+        distinct = list({(each.key, each.points_to): each for each in found}.values())
+        # The alerts know only the recorded workloads, and those that are down are moved last.
+        outages = [each for each in distinct[_MAX_FAILURES:] if each.is_outage]
+        return (*distinct[:_MAX_FAILURES], *outages[:_MAX_FAILURES])
 
     @property
     def total_pods(self) -> int:
