@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -89,7 +89,7 @@ def tenant(night: BadNight) -> None:
         night.registry.is_down = True
         night.move_until_a_pod_fails(RECOVERY_TIMEOUT)
         night.await_the_end()
-        _date_back_to_two_nights(night)
+        _count_the_return_twice(night)
         night.registry.is_down = False
         other.request_rotation(RECOVERY_TIMEOUT)
         end = time.monotonic() + 15
@@ -124,11 +124,11 @@ def _add_replica_to_both(night: BadNight, other: BadNight) -> Object:
     return app
 
 
-def _date_back_to_two_nights(night: BadNight) -> None:
-    """Turn the recorded return into one on each of the last two nights, after which the wait is a week."""
+def _count_the_return_twice(night: BadNight) -> None:
+    """Record a second return, which would take another night. The wait is then a week."""
     (entry,) = json.loads(annotations_of(night.world.pool())[names.RETURNS])["moves"]
-    nights = [entry | {"at": stamp(night.stage.now() - timedelta(days=days))} for days in (2, 1)]
-    annotations = {names.RETURNS: json.dumps({"moves": nights})}
+    earlier = entry | {"at": stamp(datetime.fromisoformat(entry["at"]) - timedelta(seconds=1))}
+    annotations = {names.RETURNS: json.dumps({"moves": [earlier, entry]})}
     night.stage.api.patch("NodePool", night.stage.name, {"metadata": {"annotations": annotations}})
 
 
