@@ -149,8 +149,8 @@ BEFORE_THE_DEPLOYMENT: list[tuple[str, EvictionCase, int, Verdict]] = [
 WEB = "shop/web"
 RECREATE = (
     "Deployment shop/web will have downtime when its only Pod is evicted. A replacement Pod "
-    "cannot start first because of the Deployment's setting in spec.strategy.type. Set"
-    " the field to RollingUpdate."
+    "cannot start first because of the Deployment's setting in spec.strategy.type. If two"
+    " Pods may run at once, set the field to RollingUpdate."
 )
 REQUESTED = (
     "The eviction of Pod web-1-a is delayed while a rolling restart creates a replacement Pod."

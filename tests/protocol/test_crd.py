@@ -343,6 +343,7 @@ def test_the_status_has_the_fields_that_the_docs_name() -> None:
         "nodeClaim",
         "phase",
         "returnedNodes",
+        "rotateNowUntil",
         "rotations",
         "verifying",
     ]

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from hooks.rotation.checks.closing import can_spare_node
 from hooks.rotation.context import GovernedRotation
+from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.blame import Witness, blame
 from hooks.rotation.model.decision import Decision, LogLine, Step
 from hooks.rotation.model.lane import Mode
@@ -80,7 +81,7 @@ def go_back(rotation: MovingRotation) -> Decision:
     records = tuple(each.record for each in workloads)
     if move.has_faulty_successor and not move.has_settled_pods:
         # A release explains no failure on a node on which nothing works.
-        records = tuple(map(_without_versions, records))
+        records = tuple(map(_with_every_version, workloads))
     # Returns take turns, because each closes the old nodes of the others.
     must_wait = going_back.awaits_another_return(rotation.reader, claim)
     returning = () if must_wait else workloads
@@ -119,8 +120,16 @@ def _new_image(rotation: MovingRotation) -> str:
     return "" if record is None or record.new_image == record.old.image else record.new_image
 
 
-def _without_versions(record: MovingWorkload) -> MovingWorkload:
-    return replace(record, versions=(), is_given_up=record.is_given_up and record.is_slow_anywhere)
+def _with_every_version(workload: Progress) -> MovingWorkload:
+    """Return the workload's record so that none of its Pods counts as a new version."""
+    record = workload.record
+    # An older release has recorded no versions, so all count as known.
+    seen = {version_hash(each.pod) for each in workload.replacements if record.versions}
+    return replace(
+        record,
+        versions=(*record.versions, *sorted(seen.difference(record.versions))),
+        is_given_up=record.is_given_up and record.is_slow_anywhere,
+    )
 
 
 def _has_settled_pods(rotation: MovingRotation) -> bool:

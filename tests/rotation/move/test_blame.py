@@ -169,9 +169,10 @@ def test_an_edit_of_the_template_is_tried_after_a_blamed_revision() -> None:
 
 def test_a_successor_that_lost_its_registry_is_closed_until_the_afternoon() -> None:
     outage = at(HOUR + 2 * MINUTE, lambda it: it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
-    run = night(
-        service("web", 2, annotations={READY_AFTER: "2m"}), DATABASE, outage, until=18 * HOUR
-    )
+    # The simulation skips most resyncs between the windows.
+    sync = at(14 * HOUR, annotate_pool, key="example.com/touched", value="true")
+    web = service("web", 2, annotations={READY_AFTER: "2m"})
+    run = night(web, DATABASE, outage, sync, until=18 * HOUR)
     assert any(node["spec"].get("taints") for node in run.before("Node", MONDAY + 12 * HOUR))
     assert leftovers(run) == []
 

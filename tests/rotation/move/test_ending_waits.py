@@ -86,6 +86,16 @@ def test_a_release_ends_the_wait_by_day_and_the_next_window_rotates_the_node() -
     assert remaining_old_nodes(night(*arrivals, like=LONG_LIVED, until=3 * DAY + 2 * HOUR)) == []
 
 
+def test_a_release_also_ends_the_wait_after_a_return_that_has_closed_its_successor() -> None:
+    def release(it: App) -> None:
+        it.change("Deployment", template=it.new_version())
+
+    outage = at(50 * MINUTE, faults.registry_outage, lasts=40 * MINUTE)
+    run = night(service("app", 2), outage, Arrival("app", release, 2 * HOUR), until=4 * HOUR)
+    assert days_of(run, "MoveReturned") == [0]
+    assert (len(remaining_old_nodes(run)), traces(run)) == (0, [])
+
+
 def test_deleting_the_workload_ends_the_wait() -> None:
     def delete(it: App) -> None:
         it.api.delete("Deployment", it.name, it.name)

@@ -12,9 +12,14 @@ def test_no_invariant_breaks() -> None:
     assert counted["stale cache"] > 0
 
 
-def test_no_invariant_breaks_while_moves_stop_and_go_back() -> None:
-    broken, counted = weather(9)
+def test_no_invariant_breaks_while_moves_go_back() -> None:
+    broken, counted = weather(3)
     assert broken == []
     assert counted[MOVED] >= 5
     assert counted[WENT_BACK] > 0
+
+
+def test_no_invariant_breaks_while_a_move_is_stopped() -> None:
+    broken, counted = weather(5)
+    assert broken == []
     assert counted["moves stopped as Frozen"] > 0
