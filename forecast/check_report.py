@@ -18,6 +18,7 @@ from forecast.inputs import Inputs, Note
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from forecast.recommended import suits_soak
+from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
@@ -35,7 +36,7 @@ from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit, is_retired, unrotatable_findings
 from hooks.rotation.policy.windows import window_figures
 from hooks.rotation.policy.zones import fixed_offset_hint
-from hooks.rotation.reports.held_by import HeldBy, policy_held_by, pool_held_by
+from hooks.rotation.reports.held_by import policy_held_by, pool_held_by
 
 
 @dataclass(frozen=True, slots=True)
