@@ -34,17 +34,12 @@ KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 20): [_weak_image(2)],
     ("", 32): [_HOURS_TO_START] * 6,
     ("", 38): [_HOURS_TO_START] * 5,
-    ("", 62): [_weak_image(3)],
-    ("", 70): [_HOURS_TO_START] * 3,
     ("", 72): [_UNRESTARTABLE],
-    ("", 94): [_weak_image(2)],
     ("", 101): [_HOURS_TO_START] * 2,
     ("", 112): [_HOURS_TO_START],
     ("", 114): [_weak_image(2)],
-    ("", 124): [_weak_image(2)],
     ("", 130): [_HOURS_TO_START] * 5,
     ("", 149): [_HOURS_TO_START] * 3,
-    ("", 156): [_weak_image(2)],
     ("", 158): [_weak_image(6), _HOURS_TO_START, _HOURS_TO_START],
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""
