@@ -46,7 +46,7 @@ def with_outcome(
         reader, workload, safety.recovery_timeout, now, may_force=may_force
     )
     if move.is_advancing and (lacks_a_lock or lacks_quota):
-        return overlap.stopping_first(workload, now)
+        return overlap.stopping_first(reader, workload, now)
     if is_late:
         return _outcome_of_late(reader, workload, now)
     return _outcome_of_abort(workload, move, now)

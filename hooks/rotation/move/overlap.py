@@ -44,7 +44,11 @@ def is_refused_by_quota(
     if controller is None or not has_room_without(pod, controller.problem):
         return False
     # Only a second Pod could open such a PDB, so its restart must stay unless Karpenter may force the Pod.
-    return may_force or not refusing_budgets(pod, budgets_of(reader, (pod,)))
+    return may_force or not _is_kept_by_pdb(reader, pod)
+
+
+def _is_kept_by_pdb(reader: Reader, pod: Pod) -> bool:
+    return bool(refusing_budgets(pod, budgets_of(reader, (pod,))))
 
 
 def has_room_without(pod: Pod, refusal: str) -> bool:
@@ -85,13 +89,15 @@ def _is_waiting_for_restart(workload: Progress) -> bool:
     return is_only_pod and workload.is_restarted and not workload.record.stops_first
 
 
-def stopping_first(workload: Progress, now: datetime) -> Progress:
+def stopping_first(reader: Reader, workload: Progress, now: datetime) -> Progress:
     """Return the workload with the decision that its Pod stops first, which makes the eviction an outage."""
+    # The eviction is refused as before, so the wait until the Pod is left to Karpenter must not begin again.
+    is_still_refused = not workload.replacements and _is_kept_by_pdb(reader, workload.to_move[0])
     record = replace(
         workload.record,
         stops_first=True,
         stake=max(workload.record.stake, Stake.OUTAGE),
-        since=now.replace(microsecond=0),
+        since=workload.record.since if is_still_refused else now.replace(microsecond=0),
         awaits_replacement=False,
     )
     return replace(workload, record=record)
