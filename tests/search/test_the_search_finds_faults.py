@@ -34,6 +34,7 @@ from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_b
 from hooks.rotation.upkeep import closed_nodes as closing
 from hooks.rotation.upkeep import halt, setbacks
 from hooks.rotation.upkeep.verify import context as verify
+from hooks.sync import deciding
 from tests.search import passes, stop_judge
 from tests.search.around import cluster, rules
 from tests.search.beginnings import beginnings, state_of
@@ -313,7 +314,7 @@ MOVE_MUTANTS: dict[str, tuple[str, int, tuple[tuple[object, str, object], ...]]]
     "stop: went back early without an abort": (
         "a scout is failing",
         1,
-        ((MovingRotation, "_is_abort_confirmed", True),),
+        ((deciding, "is_request_current", _yes),),
     ),
     "L1: left at rest: graceful-drain": (
         "a restart is late",
