@@ -24,6 +24,8 @@ from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volum
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError
 from hooks.rotation.model.selectors import Selector, matches
+from hooks.rotation.move.repairs import without_repairs
+from hooks.rotation.policy.governance import resolve_governance
 
 
 @dataclass(frozen=True)
@@ -93,13 +95,24 @@ class Fleet:
         own_pods = [pod for pod in self.placeholders.values() if pod.surge_for in claims]
         return observe(
             now,
-            pool,
+            self.after_repairs(pool, now),
             policies=self.policies,
             claims=claims.values(),
             nodes=[node for node in nodes if node is not None and (node.marked or node.closed)],
             pods=own_pods,
             settings=RotationSettings(suspended=self.suspended),
         )
+
+    def after_repairs(self, pool: Pool, now: datetime) -> Pool:
+        """Return the NodePool without the returns that the hook server will forget in the next window."""
+        if not pool.returns.moves:
+            return pool
+        policy = resolve_governance(self.policies, pool.labels).policy
+        claims = self.claims_of(pool.name)
+        # In an input without Pods, every workload would look deleted.
+        if policy is None or not any(self.pods_on(claim.node_name) for claim in claims):
+            return pool
+        return replace(pool, returns=without_repairs(self, pool, claims, policy.safety, now))
 
     def with_pdbs_for_node(self, node: str) -> Fleet:
         """Return a copy of the cluster's objects, keeping only the PDBs that might match the Node's Pods."""

@@ -113,12 +113,13 @@ def returned_nodes_of(
     if not policy.move_first or not pool.returns.moves:
         return
     timetable = Timetable(policy, pool, now)
+    pools = [fleet.after_repairs(each, now) for each in fleet.pools()]
     for name in dict.fromkeys(each.claim for each in pool.returns.standing):
         claim = fleet.claim(name)
         if claim is None or claim.deleting:
             continue
         own = pool.returns.of_claim(name)
-        of_workloads = returns_of_workloads(fleet.pools(), workloads_on(fleet, claim.node_name))
+        of_workloads = returns_of_workloads(pools, workloads_on(fleet, claim.node_name))
         wait = timetable.next_attempt(claim, of_workloads)
         opens = timetable.calendar.first_open(max(now, wait.until))
         expiry = deadline(claim)

@@ -146,7 +146,7 @@ RETURN_INFO: Final = Metric(
 FAILED_WORKLOAD: Final = Metric(
     "noderotation_failed_workload_urgent",
     "gauge",
-    ("nodepool", "node", "workload_namespace", "workload", "urgency"),
+    ("nodepool", "node", "returned_at", "workload_namespace", "workload", "urgency"),
     "For each workload that has failed in a move or a drain, 1 if it needs a person at once, otherwise 0.",
 )
 REASON: Final = Metric(

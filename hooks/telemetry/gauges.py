@@ -87,6 +87,7 @@ def trouble_labels_of(trouble: Trouble) -> tuple[str, ...]:
     workload = trouble.workload
     values = (
         trouble.node or "none",
+        "never" if trouble.returned_at is None else format_timestamp(trouble.returned_at),
         "unknown" if workload is None else workload.namespace,
         "unknown" if workload is None else workload.title,
         trouble.urgency.value,

@@ -53,7 +53,7 @@ def returned(why: str, at: str = "2026-11-29T19:30:00Z") -> Fired:
         f"{why}noderotation keeps Node {RETURN.node} of NodePool api. The move went back at {at}. Node"
         f" expiry: 2026-12-02T03:00:00Z. {RETURN.cause} Fix the cause. noderotation then tries again by"
         " itself.",
-        {"nodepool": POOL, "node": RETURN.node},
+        {"nodepool": POOL, "node": RETURN.node, "returned_at": "2026-11-29T19:30:00Z"},
     )
 
 

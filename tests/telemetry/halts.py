@@ -30,4 +30,4 @@ RETURN = Return(
     cause="The new Pod of Deployment shop/web was not Ready on Node ip-10-0-2-15 after 10m.",
     expires=datetime(2026, 12, 2, 3, tzinfo=UTC),
 )
-TROUBLE = Trouble(RETURN.node, Workload("shop", "Deployment", "web"), Urgency.NONE)
+TROUBLE = Trouble(RETURN.node, Workload("shop", "Deployment", "web"), Urgency.NONE, RETURN.at)

@@ -107,7 +107,9 @@ def _true_alerts(scrape: _Scrape) -> Iterator[tuple[_Alert, str]]:
         if each["urgency"] == "None":
             continue
         if each["node"] != "none":
-            urgent[_Alert(RETURNED, pool, (each["node"],))] += f" {each['workload']}"
+            urgent[_Alert(RETURNED, pool, (each["node"], each["returned_at"]))] += (
+                f" {each['workload']}"
+            )
         else:
             urgent[_Alert(WORKLOAD_DOWN, pool, (each["workload"],))] = each["workload"]
     yield from urgent.items()

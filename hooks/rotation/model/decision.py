@@ -131,6 +131,8 @@ class Trouble(NamedTuple):
     workload: Workload | None
     """None if an older release has recorded the return."""
     urgency: Urgency
+    returned_at: datetime | None = None
+    """The time of the first standing return to that Node, which a retry does not change."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -201,11 +201,23 @@ class Return:
     """Since when the NodePool has had no node of that revision, so that a repair could go unnoticed."""
     superseded: bool = False
     """Whether a newer revision has ended the wait. The entry then only keeps its Nodes as they are."""
+    is_up: bool = False
+    """Whether each failed workload had a working Pod when it was last read."""
 
     @property
     def is_own_fault(self) -> bool:
         """Whether a workload has failed for a cause that no other revision would remove."""
         return any(each.points_to is Cause.WORKLOAD for each in self.failures)
+
+    @property
+    def failed_workloads(self) -> list[Workload]:
+        """The workloads that have failed, as far as they are recorded."""
+        return [each.workload for each in self.failures if each.workload is not None]
+
+    @property
+    def taken_down(self) -> list[Workload]:
+        """The failed workloads that the attempt has left without a working Pod."""
+        return [e.workload for e in self.failures if e.is_outage and e.workload is not None]
 
     @property
     def kept_nodes(self) -> tuple[str, ...]:

@@ -2,24 +2,64 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import RECENT, judge
 from hooks.rotation.health.versions import version_hash
+from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.durations import add_clamped
-from hooks.rotation.model.moves import FailedWorkload, Return
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.reader import Reader, ReadError
+from hooks.rotation.model.records import Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.progress import read_members
 
 
-def is_repaired(
+def without_repairs(
+    reader: Reader,
+    pool: Pool,
+    claims: Sequence[Claim],
+    safety: Safety,
+    now: datetime,
+    only: Container[Workload | None] | None = None,
+) -> Returns:
+    """Return the NodePool's returns that still have a failed workload, without the repaired workloads.
+
+    ``claims`` are the NodePool's NodeClaims. With ``only``, no other workload is read.
+    """
+    rotating = {lane.anchor for lane in pool.active_lanes}
+    against = returns_against_the_revision(pool.returns)
+    kept = []
+    for entry in pool.returns.moves:
+        repaired = []
+        # The Pods of a new attempt show nothing before that attempt has ended.
+        for failure in () if entry.claim in rotating else entry.failures:
+            if only is not None and failure.workload not in only:
+                continue
+            with suppress(ReadError):
+                if _is_repaired(
+                    reader, entry, failure, claims, safety, now, blames_revision=entry in against
+                ):
+                    repaired.append(failure)
+        if not repaired:
+            kept.append(entry)
+        elif failures := tuple(each for each in entry.failures if each not in repaired):
+            gone = {each.key for each in repaired} - {each.key for each in failures}
+            keys = tuple(key for key in entry.workloads if key not in gone)
+            kept.append(replace(entry, failures=failures, workloads=keys))
+    return Returns(tuple(kept))
+
+
+def _is_repaired(
     reader: Reader,
     entry: Return,
     failure: FailedWorkload,
@@ -29,10 +69,7 @@ def is_repaired(
     *,
     blames_revision: bool,
 ) -> bool:
-    """Return whether the workload is gone, or has since started a Pod that shows a repair.
-
-    ``claims`` are the NodePool's NodeClaims. Raise ReadError if the workload cannot be read.
-    """
+    """Return whether the workload is gone, or has since started a Pod that shows a repair."""
     # An older release has recorded only the workload's key.
     if failure.workload is None:
         return False

@@ -1,6 +1,7 @@
 """Decides which of the workloads that have failed in a move or a drain need a person at once.
 
-The alerts page for those, and only warn about the others. A NodePool without such workloads causes no read.
+The alerts page for those, and only warn about the others. Changes to Pods cause no sync, so a page can
+begin and end on time only if each sync reads its workloads. A warning can wait for the next window.
 """
 
 from __future__ import annotations
@@ -17,12 +18,13 @@ from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import FailedWorkload, Return
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Policy, Safety
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Workload
+from hooks.rotation.model.records import Broken, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.waits import leave_no_doubt
+from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.state.halt import halt_of
 
 EXPIRY_NOTICE: Final = timedelta(days=3)
@@ -33,39 +35,57 @@ MAX_READ_WORKLOADS: Final = 10
 
 def find_troubles(view: View) -> tuple[Trouble, ...]:
     """Return each failed workload of the NodePool, with the reason for which it cannot wait, if any."""
-    failures = list(_failures_of_returns(view))
-    drained = _failures_of_drains(view)
-    moved = [failure.workload for _, failure in failures if failure.workload is not None]
-    superseded = (each for each in reversed(view.pool.returns.moves) if each.superseded)
-    stranded = [workload for each in superseded for workload in _taken_down_by(each)]
-    latest = list(dict.fromkeys((*moved, *drained, *stranded)))[:MAX_READ_WORKLOADS]
-    health = {workload: _read_health(view, workload) for workload in latest}
-    down = [workload for workload in latest if _is_down(view, workload, health[workload])]
+    outages = read_outages(view)
+    down = {workload for workload, is_down in outages.items() if is_down}
+    first_returns = {each.node: each.at for each in reversed(view.pool.returns.standing)}
     troubles = []
-    for entry, failure in failures:
+    for entry, failure in _failures_of_returns(view):
         is_down = failure.workload in down
         urgency = Urgency.WORKLOAD_DOWN if is_down else _urgency_of_return(view, entry, failure)
-        troubles.append(Trouble(entry.node, failure.workload, urgency))
-    for workload in drained:
-        found = health.get(workload)
+        troubles.append(Trouble(entry.node, failure.workload, urgency, first_returns[entry.node]))
+    for workload in (each.workload for each in _failures_of_drains(view)):
         if workload in down:
             troubles.append(Trouble("", workload, Urgency.WORKLOAD_DOWN))
-        # The record of a workload that has recovered stays until the next window.
-        elif found is None or found.ready < found.size:
+        elif workload not in outages or _is_degraded(view, workload):
             troubles.append(Trouble("", workload, Urgency.NONE))
     # A newer revision ends the wait after a return, but it restarts no Pod.
-    reported = {*moved, *drained}
-    troubles += (Trouble("", each, Urgency.WORKLOAD_DOWN) for each in down if each not in reported)
+    for entry in view.pool.returns.moves:
+        for workload in entry.taken_down:
+            if workload in down and all(each.workload != workload for each in troubles):
+                troubles.append(Trouble("", workload, Urgency.WORKLOAD_DOWN))
     return tuple(troubles)
 
 
-def has_lasting_outage(view: View, entry: Return) -> bool:
-    """Return whether a workload that the move has taken down is still down."""
-    return any(_is_down(view, each, _read_health(view, each)) for each in _taken_down_by(entry))
+def read_outages(view: View) -> dict[Workload, bool]:
+    """Return the failed workloads that this sync reads, and for each whether it is down."""
+    returns = view.pool.returns.moves[::-1]
+    broken = _failures_of_drains(view)
+    chosen = [each for entry in returns if not entry.is_up for each in entry.failed_workloads]
+    chosen += (each.workload for each in broken if not each.is_up)
+    chosen += (e for entry in returns if _may_page(view, entry) for e in entry.failed_workloads)
+    if (returns or broken) and _may_rotate(view):
+        chosen += (each for entry in returns for each in entry.failed_workloads)
+        chosen += (each.workload for each in broken)
+    latest = list(dict.fromkeys(chosen))[:MAX_READ_WORKLOADS]
+    return {workload: _is_down(view, workload) for workload in latest}
 
 
-def _taken_down_by(entry: Return) -> list[Workload]:
-    return [e.workload for e in entry.failures if e.is_outage and e.workload is not None]
+def _may_page(view: View, entry: Return) -> bool:
+    """Return whether the return can be urgent although its workloads are up."""
+    if entry.superseded:
+        return False
+    claim = view.claim_named(entry.claim)
+    return _blames_revision(view, entry) or (claim is not None and _expires_soon(view, claim))
+
+
+def _may_rotate(view: View) -> bool:
+    """Return whether a repair could let a rotation start now."""
+    if view.pool.urgent_until(view.now) is not None:
+        return True
+    # The workload's nodes in other NodePools wait for this record too, and can have other windows.
+    policies = (each for each in view.obs.policies if isinstance(each, Policy))
+    concerned = (each for each in policies if each.move_first or each is view.governance.policy)
+    return any(open_occurrence(each.windows, view.now) is not None for each in concerned)
 
 
 def _failures_of_returns(view: View) -> Iterator[tuple[Return, FailedWorkload]]:
@@ -75,11 +95,11 @@ def _failures_of_returns(view: View) -> Iterator[tuple[Return, FailedWorkload]]:
             yield entry, failure
 
 
-def _failures_of_drains(view: View) -> list[Workload]:
+def _failures_of_drains(view: View) -> list[Broken]:
     # A halt pages already, and names its workloads.
     if view.governed is not None and halt_of(view.pool, view.governed.policy) is not None:
         return []
-    return [each.workload for each in reversed(view.pool.unrecovered.broken)]
+    return list(reversed(view.pool.unrecovered.broken))
 
 
 def _read_health(view: View, workload: Workload) -> Health | None:
@@ -89,8 +109,14 @@ def _read_health(view: View, workload: Workload) -> Health | None:
         return None
 
 
-def _is_down(view: View, workload: Workload, health: Health | None) -> bool:
+def _is_degraded(view: View, workload: Workload) -> bool:
+    health = _read_health(view, workload)
+    return health is None or health.ready < health.size
+
+
+def _is_down(view: View, workload: Workload) -> bool:
     """Return whether the workload wants Pods, and has none that is Ready and outside a crash loop."""
+    health = _read_health(view, workload)
     # A failed read must not resolve a page. The alerts wait long enough for a single one to cause none.
     if health is None:
         return True
@@ -98,11 +124,15 @@ def _is_down(view: View, workload: Workload, health: Health | None) -> bool:
     return not workload.finite and health.size > 0 and health.ready <= crashing
 
 
-def _urgency_of_return(view: View, entry: Return, failure: FailedWorkload) -> Urgency:
+def _blames_revision(view: View, entry: Return) -> bool:
     # A typing error in the policy must not resolve a page.
     safety = (view.governance.policy or DEFAULT_POLICY).safety
     against = returns_against_the_revision(view.pool.returns)
-    if entry in against and leave_no_doubt(against, safety):
+    return entry in against and leave_no_doubt(against, safety)
+
+
+def _urgency_of_return(view: View, entry: Return, failure: FailedWorkload) -> Urgency:
+    if _blames_revision(view, entry):
         return Urgency.REVISION_AT_FAULT
     claim = view.claim_named(entry.claim)
     if claim is None or not _expires_soon(view, claim):

@@ -6,33 +6,29 @@ Nodes, because consolidation would otherwise move the Pods again.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from hooks import names
 from hooks.rotation.context import View
-from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.moves import MoveState, Return, Returns
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
-from hooks.rotation.model.records import Revision
+from hooks.rotation.model.records import Revision, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import ProtectNode, Write
-from hooks.rotation.move.repairs import is_repaired
+from hooks.rotation.move.repairs import without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
-from hooks.rotation.reports.failed_workloads import has_lasting_outage
+from hooks.rotation.reports.failed_workloads import read_outages
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
 _MAX_WORKLOADS: Final = 50
-_MAX_EXAMINED: Final = 10
-"""How many failed workloads one sync reads, beginning with the latest. The others wait for their retry."""
 
 
 def review_returns(view: View) -> Upkeep:
@@ -44,10 +40,7 @@ def review_returns(view: View) -> Upkeep:
     returns = {}
     slow: tuple[tuple[str, str], ...] = ()
     if is_faulty or (policy is not None and policy.move_first):
-        kept = [each for each in stored.moves if _is_current(view, each)]
-        if policy is not None:
-            kept = _without_repairs(view, policy, kept)
-        returns = {(each.claim, each.at): each for each in kept}
+        returns = {(each.claim, each.at): each for each in _kept_returns(view)}
         slow = _slow_anywhere(view)
     # A return finishes even without its policy.
     for each in _returns_in_progress(view):
@@ -70,7 +63,28 @@ def review_returns(view: View) -> Upkeep:
     return Upkeep(changes | {names.RETURNS: to_annotation(current) if current.moves else None})
 
 
-def _is_current(view: View, entry: Return) -> bool:
+def _kept_returns(view: View) -> Iterator[Return]:
+    """Yield the stored returns that still apply, with what this sync reads about their workloads."""
+    returns = view.pool.returns
+    policy = view.governance.policy
+    down = read_outages(view)
+    if policy is not None and down:
+        returns = without_repairs(
+            view.failures_reader, view.pool, view.obs.claims, policy.safety, view.now, only=down
+        )
+    for entry in returns.moves:
+        if not _is_current(view, entry, down):
+            continue
+        found = [down[each] for each in entry.failed_workloads if each in down]
+        if any(found):
+            yield replace(entry, is_up=False)
+        elif found and len(found) == len(entry.failed_workloads):
+            yield replace(entry, is_up=True)
+        else:
+            yield entry
+
+
+def _is_current(view: View, entry: Return, down: Mapping[Workload, bool]) -> bool:
     claim = view.claim_named(entry.claim)
     if claim is None or claim.deleting:
         return False
@@ -82,43 +96,7 @@ def _is_current(view: View, entry: Return) -> bool:
     if not is_taken_back or claim.move is not None:
         return True
     # A rollback restarts no Pod, so the alert and the way back are still needed.
-    return has_lasting_outage(view, entry)
-
-
-def _without_repairs(view: View, policy: Policy, entries: Sequence[Return]) -> list[Return]:
-    """Return the entries that still have a failed workload, without the workloads that have been repaired."""
-    if not entries:
-        return []
-    rotating = {lane.anchor for lane in view.pool.active_lanes}
-    against = returns_against_the_revision(view.pool.returns)
-    reader = view.failures_reader
-    examined: set[str] = set()
-    kept = []
-    for entry in reversed(entries):
-        repaired = []
-        # The Pods of a new attempt show nothing before that attempt has ended.
-        for failure in () if entry.claim in rotating else entry.failures:
-            if len(examined) >= _MAX_EXAMINED and failure.key not in examined:
-                continue
-            examined.add(failure.key)
-            with suppress(ReadError):
-                if is_repaired(
-                    reader,
-                    entry,
-                    failure,
-                    view.obs.claims,
-                    policy.safety,
-                    view.now,
-                    blames_revision=entry in against,
-                ):
-                    repaired.append(failure)
-        if not repaired:
-            kept.append(entry)
-        elif failures := tuple(each for each in entry.failures if each not in repaired):
-            gone = {each.key for each in repaired} - {each.key for each in failures}
-            keys = tuple(key for key in entry.workloads if key not in gone)
-            kept.append(replace(entry, failures=failures, workloads=keys))
-    return kept
+    return any(down.get(each, not entry.is_up) for each in entry.taken_down)
 
 
 def _moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:

@@ -26,6 +26,7 @@ from hooks.rotation.model.records import (
 )
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.events import event_name
+from hooks.rotation.reports.failed_workloads import read_outages
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
@@ -99,20 +100,24 @@ def _store(
 
 def _still_broken(view: View, decision: Decision, review: Review) -> list[Broken]:
     """Return the recorded workloads, without those that this sync finds to have recovered."""
-    recorded = list(view.pool.unrecovered.broken)
+    recorded = view.pool.unrecovered.broken
     policy = view.governance.policy
     if not recorded:
-        return recorded
-    # An outdated entry skips no node, because the check reads the workload. So nothing is read between
-    # the windows, or while a rotation needs the time of the sync.
+        return []
+    # An outdated entry skips no node, because the check reads the workload. So between the windows, and
+    # while a rotation needs the time of the sync, only the workloads that the alerts need are read.
     is_open = policy is not None and open_occurrence(policy.windows, view.now) is not None
-    is_idle = is_open and decision.step is Step.IDLE
-    reader = view.reader.briefly()
-    for each in tuple(recorded) if is_idle or review.setbacks else ():
-        with suppress(ReadError):
-            if not is_still_broken(reader, each.workload, each.started):
-                recorded.remove(each)
-    return recorded
+    is_idle = decision.step is Step.IDLE
+    reads_all = (is_open and is_idle) or bool(review.setbacks)
+    down = read_outages(view) if is_idle else {}
+    kept = []
+    for each in recorded:
+        if reads_all or each.workload in down:
+            with suppress(ReadError):
+                if not is_still_broken(view.failures_reader, each.workload, each.started):
+                    continue
+        kept.append(replace(each, is_up=not down[each.workload]) if each.workload in down else each)
+    return kept
 
 
 def _cleared(broken: Sequence[Broken]) -> list[Broken]:

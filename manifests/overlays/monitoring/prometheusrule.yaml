@@ -120,10 +120,14 @@ spec:
 
         - alert: NodeRotationMoveReturned
           # The delay gives a Pod that was sent back the time to start. An older replica does not say what is urgent, so
-          # each of its returns counts. The details appear only in the description, so that a retry does not page again.
+          # each of its returns counts. The label has the time of the first return, so that a retry does not page again.
           expr: |
-            max by (nodepool, node) (noderotation_return_info) == 1
-            unless max by (nodepool, node) (noderotation_failed_workload_urgent) == 0
+            max by (nodepool, node, returned_at) (noderotation_failed_workload_urgent{node!="none"}) == 1
+            or
+            (
+              max by (nodepool, node, returned_at) (noderotation_return_info) == 1
+              unless on (nodepool, node) max by (nodepool, node) (noderotation_failed_workload_urgent)
+            )
           for: 15m
           labels:
             severity: critical

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 
 import pytest
 
 from hooks import names
+from hooks.cluster import transport
 from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
 from simulator.cluster.objects import annotations_of
 from tests.rotation.move.nights import (
@@ -33,6 +34,7 @@ from tests.twin import passing_faults as faults
 from tests.twin.apps import REGISTRY, SMALL, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
 from tests.twin.measures import FORCED, measure
+from tests.twin.playing import TwinStage
 from tests.twin.timeline import DO_NOT_DISRUPT, OWN_ALARM, Timeline
 
 LONG_LIVED = replace(MOVE_FIRST, lifetime=90 * DAY)
@@ -76,20 +78,51 @@ def test_a_weekly_window_is_never_skipped() -> None:
     assert days_of(run, "MoveStarted") == [0, 7, 14]
 
 
-def test_a_release_ends_the_wait_by_day_and_the_next_window_rotates_the_node() -> None:
-    def release(it: App) -> None:
-        it.change("Deployment", template=it.new_version())
+def release(it: App) -> None:
+    it.change("Deployment", template=it.new_version())
 
-    arrivals = (service("app"), without_image("app", 2 * DAY), Arrival("app", release, 60 * HOUR))
-    by_day = night(*arrivals, like=LONG_LIVED, until=62 * HOUR)
-    assert (days_of(by_day, "MoveReturned"), traces(by_day)) == ([0, 1], [])
-    assert remaining_old_nodes(night(*arrivals, like=LONG_LIVED, until=3 * DAY + 2 * HOUR)) == []
+
+RELEASED = (service("app"), without_image("app", 2 * DAY), Arrival("app", release, 60 * HOUR))
+"""After two returns, the app's team releases a fix on Wednesday noon."""
+
+
+def test_after_a_release_by_day_the_next_window_rotates_the_node() -> None:
+    run = night(*RELEASED, like=LONG_LIVED, until=3 * DAY + 2 * HOUR)
+    assert (days_of(run, "MoveReturned"), traces(run)) == ([0, 1], [])
+    assert events(run, "MoveStarted")[-1] < OPENS + 3 * DAY + 5 * MINUTE
+    assert remaining_old_nodes(run) == []
+
+
+def test_a_release_by_day_ends_the_page_for_an_expiry_at_once() -> None:
+    run = night(*RELEASED, like=replace(MOVE_FIRST, lifetime=5 * DAY), until=62 * HOUR)
+    assert [page.alert for page in run.pages] == ["NodeRotationMoveReturned"]
+    assert (has_open_page(run), traces(run)) == (False, [])
+
+
+def test_a_release_by_day_prevents_the_page_that_would_begin_that_evening() -> None:
+    run = night(*RELEASED, like=replace(MOVE_FIRST, lifetime=138 * HOUR), until=70 * HOUR)
+    assert (run.pages, traces(run)) == ([], [])
+
+
+def test_a_nodepool_that_only_waits_calls_no_api_between_the_windows(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    calls: list[datetime] = []
+    call_api = TwinStage.call_api
+
+    def counted(stage: TwinStage, request: transport.Request) -> transport.Response:
+        # The history has its own heartbeat.
+        if "/nodeinventories" not in request.url:
+            calls.append(stage.now())
+        return call_api(stage, request)
+
+    monkeypatch.setattr(TwinStage, "call_api", counted)
+    run = night(service("app"), without_image("app"), like=LONG_LIVED, until=DAY)
+    assert "NodePool" in traces(run)
+    assert OPENS < max(calls) < OPENS + 5 * HOUR
 
 
 def test_a_release_also_ends_the_wait_after_a_return_that_has_closed_its_successor() -> None:
-    def release(it: App) -> None:
-        it.change("Deployment", template=it.new_version())
-
     outage = at(50 * MINUTE, faults.registry_outage, lasts=40 * MINUTE)
     run = night(service("app", 2), outage, Arrival("app", release, 2 * HOUR), until=4 * HOUR)
     assert days_of(run, "MoveReturned") == [0]
@@ -110,7 +143,7 @@ def test_one_repair_does_not_end_the_wait_for_another_workload() -> None:
         it.api.delete("Deployment", it.name, it.name)
 
     broken = (service("a"), without_image("a"), service("b"), without_image("b"))
-    run = night(service("web", 2), *broken, Arrival("a", delete, 12 * HOUR), until=13 * HOUR)
+    run = night(service("web", 2), *broken, Arrival("a", delete, 3 * HOUR), until=4 * HOUR)
     assert run.moves[0].failed == {"a", "b"}
     returns = annotations_of(at_the_end(run, "NodePool")[0])[names.RETURNS]
     assert '["b","Deployment","b"]' in returns

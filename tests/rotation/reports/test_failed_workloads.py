@@ -8,6 +8,7 @@ from datetime import timedelta
 import pytest
 
 from forecast.model.fleet import Fleet
+from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
@@ -17,7 +18,7 @@ from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS, find_tro
 from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import NOW, Object, deployment, node, ours, pod, policy, pool
 from tests.rotation.reports.test_missed_windows import refuse
-from tests.rotation.test_ahead import observe
+from tests.rotation.test_ahead import observe, sync
 from tests.telemetry.halts import HALT
 
 WEB = Workload("shop", "Deployment", "web")
@@ -144,3 +145,50 @@ def test_only_the_latest_workloads_are_read() -> None:
     gone = [WEB._replace(name=f"gone-{n}") for n in range(MAX_READ_WORKLOADS)]
     troubles = after_drain([WEB, *gone], deployment("web"), web(ready=False))
     assert troubles == (Trouble("", WEB, Urgency.NONE),)
+
+
+def test_a_workload_that_is_up_is_read_only_in_a_window(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Fleet, "controller", refuse)
+    entry = replace(went_back(OWN_FAULT), is_up=True)
+    assert urgencies(entry) == [Urgency.NONE]
+    assert urgencies(entry, at="26h30m") == [Urgency.WORKLOAD_DOWN]
+
+
+def test_a_retry_does_not_change_the_time_by_which_alerts_tell_returns_apart() -> None:
+    returns = (went_back(OWN_FAULT, hours=-21.5), went_back(OWN_FAULT))
+    marks = ours(returns=to_annotation(Returns(returns)))
+    view = View(*observe("4h", MOVE_FIRST, pool(marks=marks), old_node("40h"), web()))
+    assert {each.returned_at for each in find_troubles(view)} == {returns[0].at}
+
+
+def test_between_the_windows_a_broken_workload_is_read_until_it_is_up() -> None:
+    broken = Broken(WEB._replace(ready=2), "old", NOW)
+
+    def changes(entry: Broken, *objects: Object) -> list[str | None]:
+        marks = ours(unrecovered=to_annotation(Unrecovered((entry,))))
+        written = sync("4h", policy(), pool(marks=marks), *objects).annotations
+        return [value for key, value in written.items() if key == names.UNRECOVERED]
+
+    degraded = replace(broken, is_up=True)
+    assert changes(broken, deployment("web", replicas=2), web(ready=False)) == []
+    assert changes(broken, deployment("web", replicas=2), web()) == [
+        to_annotation(Unrecovered((degraded,)))
+    ]
+    assert changes(broken, deployment("web"), web()) == [None]
+    assert changes(degraded, deployment("web"), web()) == []
+
+
+def test_the_commands_see_a_repair_before_the_next_window() -> None:
+    entry = replace(went_back(OWN_FAULT), is_up=True)
+    world = (
+        MOVE_FIRST,
+        pool(marks=ours(returns=to_annotation(Returns((entry,))))),
+        old_node("200h"),
+    )
+
+    def returns(*pods: Object) -> tuple[Return, ...]:
+        return observe("4h", *world, *pods)[0].pool.returns.moves
+
+    assert returns(web()) == (entry,)
+    assert returns(pod("other", "a")) == ()
+    assert returns() == (entry,), "a dump without Pods does not show that the workload is gone"
