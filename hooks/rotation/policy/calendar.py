@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from copy import copy
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import Final, TypeAlias
@@ -36,8 +35,6 @@ _DAYS_OF_REUSE: Final = 28
 
 class Calendar(OpenTime):
     """The usable maintenance windows up to ``end``. In all methods, ``until`` is a node's last start."""
-
-    _extra_window: tuple[datetime, datetime] = (NEVER, NEVER)
 
     def __init__(self, opened: Sequence[Occurrence], exclusions: Exclusions, end: datetime) -> None:
         self.end = end
@@ -73,15 +70,7 @@ class Calendar(OpenTime):
 
     def window_over(self, at: datetime) -> datetime:
         """Return the end of the maintenance window that is open at ``at``, or ``at`` if none is open."""
-        end = window.end if (window := self._whole.period_at(at)) else at
-        opens, closes = self._extra_window
-        return max(end, closes) if at >= opens else end
-
-    def with_extra_window(self, opens: datetime, closes: datetime) -> Calendar:
-        """Return a copy for whose :meth:`window_over` one more window is open between the two times."""
-        extended = copy(self)
-        extended._extra_window = (opens, closes)  # noqa: SLF001 - the copy is of this class
-        return extended
+        return window.end if (window := self._whole.period_at(at)) else at
 
     def last_closing(self, at: datetime) -> datetime:
         """Return the last time up to ``at`` at which a usable window closed."""

@@ -59,13 +59,13 @@ class Timetable:
         """The policy's usable maintenance windows."""
         return calendar_of(self.policy, self._today, self.schedule.stretch)
 
-    @lazy
-    def _calendar_of_waits(self) -> Calendar:
-        """The calendar in which ``rotate --now`` is a window, so that a return is not repeated during it."""
+    def _window_over(self, at: datetime) -> datetime:
+        """Return when the window of ``at`` ends. ``rotate --now`` is one, so no return is repeated in it."""
+        end = self.calendar.window_over(at)
         request = self.pool.urgent
-        if request is None or not request.is_plausible(self._today):
-            return self.calendar
-        return self.calendar.with_extra_window(request.since, request.until)
+        if request is None or not request.is_plausible(self._today) or self.schedule.continuous:
+            return end
+        return max(end, request.until) if at >= request.since else end
 
     def new_node(self, created: datetime) -> Claim:
         """Return a NodeClaim without a name, as the NodePool would create it at the given time."""
@@ -91,7 +91,7 @@ class Timetable:
         """The waits that concern all nodes, before :meth:`next_attempt` cuts them short for one node."""
         if not self.policy.move_first or not self.pool.returns.moves:
             return []
-        return list(waits_of_the_nodepool(self.policy, self._calendar_of_waits, self.pool))
+        return list(waits_of_the_nodepool(self.policy, self._window_over, self.pool))
 
     def next_attempt(self, claim: Claim, of_workloads: Iterable[Sequence[Return]] = ()) -> Wait:
         """Return from when the node may be tried again after failures, and why not earlier.
@@ -100,7 +100,7 @@ class Timetable:
         """
         waits = [*self.nodepool_waits]
         if claim.state is ClaimState.FAILED:
-            waits.append(wait_after_attempt(self.policy, self._calendar_of_waits, claim))
+            waits.append(wait_after_attempt(self.policy, self._window_over, claim))
         if self.policy.move_first:
             own = [each for each in self.pool.returns.standing if each.claim == claim.name]
             groups = [(Scope.NODE, own), *((Scope.WORKLOAD, each) for each in of_workloads)]
@@ -108,9 +108,7 @@ class Timetable:
             for scope, returns in groups:
                 if returns:
                     waits.append(
-                        wait_after_returns(
-                            self.policy, self._calendar_of_waits, scope, returns, overdue
-                        )
+                        wait_after_returns(self.policy, self._window_over, scope, returns, overdue)
                     )
         shortened = (self.cut_short(claim, wait) for wait in waits)
         return max(shortened, key=lambda wait: wait.until, default=NO_WAIT)

@@ -6,21 +6,23 @@ that is running out of time. :mod:`hooks.rotation.upkeep.returns` ends a wait wh
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
-from typing import Final
+from typing import Final, TypeAlias
 
 from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
-from hooks.rotation.model.durations import ALWAYS, add_clamped
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.policy.calendar import Calendar
 from hooks.rotation.policy.schedule import backoff, failure_pause
+
+WindowOver: TypeAlias = Callable[[datetime], datetime]
+"""Returns the end of the window that is open at a time, or that time if none is open."""
 
 _MIN_RETRY_PAUSE: Final = timedelta(seconds=10)
 """The pause that keeps ``failurePause: 0s`` from repeating an attempt that fails at once in a loop."""
@@ -65,20 +67,24 @@ def backoff_end(policy: Policy, claim: Claim) -> datetime:
     return add_clamped(claim.failed_at, backoff(policy, claim.retry_count))
 
 
-def wait_after_attempt(policy: Policy, calendar: Calendar, claim: Claim) -> Wait:
+def wait_after_attempt(policy: Policy, window_over: WindowOver, claim: Claim) -> Wait:
     """Return the back-off after the node's last failed attempt."""
     if claim.state is not ClaimState.FAILED or not isinstance(claim.failed_at, datetime):
         return NO_WAIT
     until = backoff_end(policy, claim)
     # Consolidation may have put the Pods back, so each retry would disrupt them twice more.
     if claim.moved_in_vain:
-        until = max(until, calendar.window_over(claim.failed_at))
+        until = max(until, window_over(claim.failed_at))
     pause = max(failure_pause(policy), _MIN_RETRY_PAUSE)
     return Wait(Scope.ATTEMPT, until, add_clamped(claim.failed_at, pause))
 
 
 def wait_after_returns(
-    policy: Policy, calendar: Calendar, scope: Scope, returns: Sequence[Return], deadline: datetime
+    policy: Policy,
+    window_over: WindowOver,
+    scope: Scope,
+    returns: Sequence[Return],
+    deadline: datetime,
 ) -> Wait:
     """Return the wait of a node or a workload: until the next window, and after that for a week.
 
@@ -86,33 +92,34 @@ def wait_after_returns(
     begins again at the node's drift ``deadline``.
     """
     latest = returns[-1].at
-    until = calendar.window_over(latest)
-    earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(calendar, returns))))
+    until = window_over(latest)
+    earliest = add_clamped(latest, backoff(policy, len(_of_latest_window(window_over, returns))))
     # An outage for the workload's own fault would only be repeated, even in a last window.
     if any(each.is_outage and each.points_to is Cause.WORKLOAD for each in returns[-1].failures):
         earliest = max(earliest, until)
     counted = [each for each in returns if latest < deadline or each.at >= deadline]
     if len(counted) > 1:
-        until = _next_week(calendar, latest)
+        until = _next_week(window_over, latest)
     return Wait(scope, until, earliest, returns)
 
 
-def waits_of_the_nodepool(policy: Policy, calendar: Calendar, pool: Pool) -> Iterator[Wait]:
+def waits_of_the_nodepool(policy: Policy, window_over: WindowOver, pool: Pool) -> Iterator[Wait]:
     """Yield the waits of all nodes, if the NodePool's returns point to more than single workloads."""
     if against := returns_against_the_revision(pool.returns):
-        # A second attempt in the same window would meet the same revision.
-        window_over = calendar.window_over(against[-1].at)
-        yield Wait(Scope.NODEPOOL, window_over, window_over, against, Cause.REVISION)
+        # A second move in the same window would meet the same revision.
+        until = window_over(against[-1].at)
+        earliest = min(until, _next_look_for_a_repair(policy, against[-1]))
+        yield Wait(Scope.NODEPOOL, until, earliest, against, Cause.REVISION)
         if leave_no_doubt(against, policy.safety):
-            until = _next_week(calendar, against[-1].at)
-            yield Wait(Scope.REVISION, until, window_over, against, Cause.REVISION)
+            until = _next_week(window_over, against[-1].at)
+            yield Wait(Scope.REVISION, until, earliest, against, Cause.REVISION)
     # Without a changed revision, a success in between shows that the NodePool works.
-    returns = _of_latest_window(calendar, [e for e in pool.returns_in_a_row if not e.superseded])
+    returns = _of_latest_window(window_over, [e for e in pool.returns_in_a_row if not e.superseded])
     cause = blame(witnesses_of(returns))
     if cause is not Cause.WORKLOAD:
         pause = backoff(policy, 1)
         earliest = add_clamped(returns[-1].at, pause)
-        until = calendar.window_over(returns[0].at)
+        until = window_over(returns[0].at)
         # Each attempt can take a workload down, so trouble that has outlasted a back-off ends the window.
         earlier = (each for each in returns if returns[-1].at - each.at >= pause)
         if cause is Cause.SURROUNDINGS and blame(witnesses_of(earlier)) is Cause.WORKLOAD:
@@ -120,6 +127,17 @@ def waits_of_the_nodepool(policy: Policy, calendar: Calendar, pool: Pool) -> Ite
         # The forceful fallback would meet the same trouble without a way back.
         earliest = until if policy.fallback else min(earliest, until)
         yield Wait(Scope.NODEPOOL, until, earliest, returns, cause)
+
+
+def _next_look_for_a_repair(policy: Policy, latest: Return) -> datetime:
+    """Return when a node in its last window launches a successor to see whether the image is repaired.
+
+    The return has paged a person. If the successor has the same revision, no Pod is moved.
+    """
+    # A remaining node shows a repair by its drift. The forceful fallback would launch no successor.
+    if latest.revision_gone is None or policy.fallback:
+        return NEVER
+    return add_clamped(latest.revision_gone, max(backoff(policy, 1), _MIN_RETRY_PAUSE))
 
 
 def leave_no_doubt(against: Sequence[Return], safety: Safety) -> bool:
@@ -139,10 +157,10 @@ def returns_of_workloads(pools: Iterable[Pool], workloads: frozenset[str]) -> li
     return [found[key] for key in sorted(found)]
 
 
-def _of_latest_window(calendar: Calendar, returns: Sequence[Return]) -> list[Return]:
-    return [each for each in returns if returns[-1].at <= calendar.window_over(each.at)]
+def _of_latest_window(window_over: WindowOver, returns: Sequence[Return]) -> list[Return]:
+    return [each for each in returns if returns[-1].at <= window_over(each.at)]
 
 
-def _next_week(calendar: Calendar, at: datetime) -> datetime:
+def _next_week(window_over: WindowOver, at: datetime) -> datetime:
     """Return a time shortly before the same window opens a week later."""
-    return add_clamped(calendar.window_over(at), _REST_OF_THE_WEEK)
+    return add_clamped(window_over(at), _REST_OF_THE_WEEK)

@@ -192,6 +192,21 @@ def test_a_newer_image_ends_the_return_of_a_bad_one_without_a_command() -> None:
     assert (run.commands, len(remaining_old_nodes(run)), traces(run)) == ([], 0, [])
 
 
+def test_an_image_that_is_repaired_during_the_last_window_is_used_in_that_window() -> None:
+    bad = at(20 * MINUTE, faults.bad_image, lasts=150 * MINUTE)
+    run = night(*on_own_nodes(3, "StatefulSet"), bad, like=LAST_NIGHT, until=5 * HOUR)
+    assert len(events(run, "MoveReturned")) == 2
+    assert (run.commands, len(remaining_old_nodes(run)), has_open_page(run)) == ([], 0, False)
+
+
+def test_looking_for_that_repair_moves_no_pod() -> None:
+    bad = at(20 * MINUTE, faults.bad_image, lasts=99 * DAY)
+    run = night(*on_own_nodes(3, "StatefulSet"), bad, like=LAST_NIGHT, until=6 * HOUR)
+    assert len(run.moves) == 2
+    assert 0 < len(events(run, "RotationPostponed")) <= 6
+    assert len(at_the_end(run, "NodeClaim")) == 3
+
+
 @pytest.mark.slow
 def test_a_revision_at_fault_is_tried_weekly_whatever_the_drift_deadline() -> None:
     bad = at(20 * MINUTE, faults.bad_image, lasts=99 * DAY)

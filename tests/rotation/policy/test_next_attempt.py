@@ -117,6 +117,13 @@ def test_a_successor_looks_for_a_newer_revision_if_no_node_can_show_one(
     assert next_start(*gone) == opens(day)
 
 
+def test_in_a_last_window_it_looks_after_each_back_off_unless_a_fallback_could_start() -> None:
+    gone = [replace(each, revision_gone=opens(0) + 2 * HOUR) for each in AGAINST_THE_REVISION]
+    assert next_start(*gone, claim=expiring(0)) == opens(0) + 150 * MINUTE
+    assert next_start(*gone, claim=expiring(1)) == opens(1)
+    assert next_start(*gone, claim=expiring(0), policy=replace(POLICY, fallback=True)) == opens(1)
+
+
 def test_a_superseded_return_causes_no_wait() -> None:
     returns = (replace(returned(day), superseded=True) for day in (0, 1))
     assert next_start(*returns) == returned(1).at
