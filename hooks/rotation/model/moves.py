@@ -202,7 +202,7 @@ class Return:
     superseded: bool = False
     """Whether a newer revision has ended the wait. The entry then only keeps its Nodes as they are."""
     is_up: bool = False
-    """Whether each failed workload had a working Pod when it was last read."""
+    """Whether each failed workload had been up for ``recoveryTimeout`` when it was last read."""
 
     @property
     def is_own_fault(self) -> bool:

@@ -174,7 +174,7 @@ class Broken:
     suspect: bool = False
     """Whether the new nodes may be the cause: no other is known, and no rotation has succeeded since."""
     is_up: bool = False
-    """Whether the workload had a working Pod when it was last read."""
+    """Whether the workload had been up for ``recoveryTimeout`` when it was last read."""
 
 
 @dataclass(frozen=True, slots=True)

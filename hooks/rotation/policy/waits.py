@@ -137,7 +137,7 @@ def _next_look_for_a_repair(policy: Policy, latest: Return) -> datetime:
     # A remaining node shows a repair by its drift. The forceful fallback would launch no successor.
     if latest.revision_gone is None or policy.fallback:
         return NEVER
-    return add_clamped(latest.revision_gone, max(backoff(policy, 1), _MIN_RETRY_PAUSE))
+    return add_clamped(latest.revision_gone, max(backoff(policy, 1), policy.ready_timeout))
 
 
 def leave_no_doubt(against: Sequence[Return], safety: Safety) -> bool:

@@ -13,12 +13,13 @@ from typing import Final
 from hooks.rotation.context import Governed, View
 from hooks.rotation.health.controllers import Health, read_health
 from hooks.rotation.health.revisions import expected_revision, proven_at
+from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import FailedWorkload, Return
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Policy, Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Broken, Workload
 from hooks.rotation.model.verdicts import Cause
@@ -70,6 +71,18 @@ def read_outages(view: View) -> dict[Workload, bool]:
     return {workload: _is_down(view, workload) for workload in latest}
 
 
+def has_stayed_up(view: View, workload: Workload) -> bool:
+    """Return whether the workload has been up for so long that no page has to follow it any more."""
+    health = _read_health(view, workload)
+    if health is None or _is_down(view, workload):
+        return False
+    # The Pods of a large workload are not listed.
+    if workload.finite or not health.pods:
+        return True
+    soak = (view.governance.policy or DEFAULT_POLICY).safety.recovery_timeout
+    return any(soak_end((judge(pod, view.now),), soak) <= view.now for pod in health.pods)
+
+
 def _may_page(view: View, entry: Return) -> bool:
     """Return whether the return can be urgent although its workloads are up."""
     if entry.superseded:
@@ -82,10 +95,8 @@ def _may_rotate(view: View) -> bool:
     """Return whether a repair could let a rotation start now."""
     if view.pool.urgent_until(view.now) is not None:
         return True
-    # The workload's nodes in other NodePools wait for this record too, and can have other windows.
-    policies = (each for each in view.obs.policies if isinstance(each, Policy))
-    concerned = (each for each in policies if each.move_first or each is view.governance.policy)
-    return any(open_occurrence(each.windows, view.now) is not None for each in concerned)
+    policy = view.governance.policy
+    return policy is not None and open_occurrence(policy.windows, view.now) is not None
 
 
 def _failures_of_returns(view: View) -> Iterator[tuple[Return, FailedWorkload]]:

@@ -24,7 +24,7 @@ from hooks.rotation.move.repairs import without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
-from hooks.rotation.reports.failed_workloads import read_outages
+from hooks.rotation.reports.failed_workloads import has_stayed_up, read_outages
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
@@ -75,8 +75,8 @@ def _kept_returns(view: View) -> Iterator[Return]:
     for entry in returns.moves:
         if not _is_current(view, entry, down):
             continue
-        found = [down[each] for each in entry.failed_workloads if each in down]
-        if any(found):
+        found = [has_stayed_up(view, each) for each in entry.failed_workloads if each in down]
+        if not all(found):
             yield replace(entry, is_up=False)
         elif found and len(found) == len(entry.failed_workloads):
             yield replace(entry, is_up=True)

@@ -26,7 +26,7 @@ from hooks.rotation.model.records import (
 )
 from hooks.rotation.policy.windows import open_occurrence
 from hooks.rotation.reports.events import event_name
-from hooks.rotation.reports.failed_workloads import read_outages
+from hooks.rotation.reports.failed_workloads import has_stayed_up, read_outages
 from hooks.rotation.reports.safety_events import failed_verification_event, not_recovered_event
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
@@ -109,14 +109,15 @@ def _still_broken(view: View, decision: Decision, review: Review) -> list[Broken
     is_open = policy is not None and open_occurrence(policy.windows, view.now) is not None
     is_idle = decision.step is Step.IDLE
     reads_all = (is_open and is_idle) or bool(review.setbacks)
-    down = read_outages(view) if is_idle else {}
+    followed = read_outages(view) if is_idle else {}
     kept = []
     for each in recorded:
-        if reads_all or each.workload in down:
+        is_up = has_stayed_up(view, each.workload) if each.workload in followed else each.is_up
+        if reads_all or (is_up and each.workload in followed):
             with suppress(ReadError):
                 if not is_still_broken(view.failures_reader, each.workload, each.started):
                     continue
-        kept.append(replace(each, is_up=not down[each.workload]) if each.workload in down else each)
+        kept.append(replace(each, is_up=is_up))
     return kept
 
 
