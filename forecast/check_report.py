@@ -15,6 +15,7 @@ from datetime import datetime, timedelta
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.fallback_capacity import fallback_findings
 from forecast.inputs import Inputs, Note
+from forecast.model.holds import without_stale_hold
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from forecast.recommended import suits_soak
@@ -110,7 +111,8 @@ def build_check_report(
             result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
     result.rows += [Row(finding, name) for name, finding in inputs.policy_warnings]
     used_policies: set[str] = set()
-    for pool, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
+    for stored, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
+        pool = without_stale_hold(stored, inputs.policies)
         governance = resolve_governance(inputs.policies, pool.labels)
         used_policies.update(governance.names)
         governing = None if governance.policy is None else governance.policy.name

@@ -10,6 +10,7 @@ from itertools import islice
 
 from forecast.model.fleet_index import BudgetIndex, ControllerKey, PodIndex
 from forecast.model.graceful_drain import DrainRules, Protection
+from forecast.model.holds import without_stale_hold
 from forecast.nodepool_budgets import Disruption
 from hooks import names
 from hooks.drain.model import Deployment
@@ -95,7 +96,7 @@ class Fleet:
         own_pods = [pod for pod in self.placeholders.values() if pod.surge_for in claims]
         return observe(
             now,
-            self.after_repairs(pool, now),
+            self.after_repairs(without_stale_hold(pool, self.policies), now),
             policies=self.policies,
             claims=claims.values(),
             nodes=[node for node in nodes if node is not None and (node.marked or node.closed)],
