@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from forecast import drift_outlook
 from forecast.model import causes
 from forecast.model.draining import describe_drains
+from forecast.model.move_status import returned_nodes_of
 from forecast.model.obstacles import DRAIN_FORCED
+from forecast.model.overdue import overdue_nodes
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.report import Report
@@ -15,6 +17,7 @@ from forecast.selection import Selection
 from forecast.wording import counted
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.move.wording import return_advice
 from noderotation.output import words
 from noderotation.output.answers import parts
 from noderotation.output.harms import pod_harms
@@ -35,11 +38,13 @@ def one_node(
         is_next = window and life.rotation and life.rotation.start < window.end
         yield f"The node is {'' if is_next else 'not '}rotated in the next maintenance window."
     cause = life.cause or life.later_cause or life.skip_cause
+    yield from _overdue_sentences(report, life, explained=None if life.drift else cause)
     if cause is not None and not life.drift:
         yield from _explanation(report, life, cause)
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
         yield f"The node is {reason}. {words.explain_outcome(life)}"
+    yield from _return_sentences(report, life)
     yield from _drift_sentences(report, life)
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
@@ -53,6 +58,32 @@ def one_node(
     if life.rotation is not None and not life.generation:
         yield from _alone(report)
     yield from parts.remarks(report, complete=complete)
+
+
+def _overdue_sentences(
+    report: Report, life: SimulatedNode, *, explained: Cause | None
+) -> Iterator[str]:
+    """Yield when the node passes ``maxAge``, and its blocker unless that is ``explained`` elsewhere."""
+    pool = life.claim.pool
+    for node in overdue_nodes(report.policy_of(pool), [life]):
+        since = parts.when(report, node.since, pool)
+        if node.since <= report.plan.now:
+            text = f"The node is overdue: it passed maxAge on {since}."
+        else:
+            text = f"The node will be overdue: it passes maxAge on {since}."
+        if explained is None or explained.code != node.cause.code:
+            text += f" It waits, because {causes.meaning(node.cause.code)}."
+        yield text
+
+
+def _return_sentences(report: Report, life: SimulatedNode) -> Iterator[str]:
+    """Yield why the node's move went back, and when the next attempt can start."""
+    for each in report.plan.pools:
+        if each.policy is None:
+            continue
+        for node in returned_nodes_of(report.fleet, each.pool, each.policy, report.plan.now):
+            if node.claim.name == life.claim.name:
+                yield f"{node.description} {return_advice(each.pool.name)}."
 
 
 def _drift_sentences(report: Report, life: SimulatedNode) -> Iterator[str]:
