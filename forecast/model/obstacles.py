@@ -18,7 +18,7 @@ from hooks.rotation.checks.hazards import Hazard, queued_for
 from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.schedule import drift_deadline, duration_or_none
 from hooks.rotation.state.workloads import workloads_of
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
@@ -156,7 +156,12 @@ def _hazard_obstacle(
     cause = causes.cause_of_hazards(hazards)
     if node.deadline is not None and never_forced:
         cause = causes.cause_of_unforced_hazards(hazards, policy.safety)
-    if node.deadline is None or never_forced:
+    if not never_forced and drift_deadline(policy, node.claim) < (node.deadline or NEVER):
+        outlook = (
+            "noderotation postpones the rotation until the problem is fixed "
+            "or the node has been Drifted for drift.deadline"
+        )
+    elif node.deadline is None or never_forced:
         outlook = "the node is not rotated while this problem lasts"
     else:
         outlook = (

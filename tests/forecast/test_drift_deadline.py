@@ -55,3 +55,12 @@ def test_check_explains_a_soak_with_rare_windows_and_a_deadline_that_cannot_forc
     soak, deadline = json.loads(run("check -o json", weekly, pool(life="720h")).stdout)["notes"]
     assert "delays a new image by up to 7d" in soak
     assert "drift.deadline forces no drain" in deadline
+
+
+@pytest.mark.parametrize("old", [aged("a", 10), never_expiring("a", 10)], ids=["336h", "Never"])
+def test_the_warning_about_a_blocked_node_names_the_deadline(old: Object) -> None:
+    command = "plan --for 3d --all --new-image"
+    outlook = "until the problem is fixed or the node has been Drifted for drift.deadline"
+    assert outlook in run(command, WITH_DEADLINE, *BLOCKER, old).stdout
+    assert outlook not in run(command, policy(rotateDrifted=True), *BLOCKER, old).stdout
+    assert outlook not in run("plan --for 3d --all", WITH_DEADLINE, *BLOCKER, old).stdout
