@@ -1,4 +1,4 @@
-# A NodePool whose nodes expire after 14 days. Karpenter limits each drain to one hour.
+# A NodePool whose nodes expire a week after the policy's maxAge. Karpenter limits each drain to one hour.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:
@@ -6,9 +6,16 @@ metadata:
   labels:
     workload: api
 spec:
+  disruption:
+    consolidateAfter: 0s
+    budgets:
+      - nodes: "10%"
+      # Leaves Drifted nodes to noderotation.
+      - nodes: "0"
+        reasons: [Drifted]
   template:
     spec:
-      expireAfter: 336h
+      expireAfter: 510h
       terminationGracePeriod: 1h
       nodeClassRef:
         group: karpenter.k8s.aws

@@ -8,12 +8,14 @@ from typing import Any
 from unittest.mock import ANY
 
 import pytest
+import yaml
 from click.testing import CliRunner, Result
 
 from noderotation.commands.check import command
 from tests.cluster.kubeconfigs import after_context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
+WORKED_EXAMPLE = Path(__file__).parent / "worked_example"
 AT = "2026-11-29T22:00:00Z"
 DRIFTS = (
     "A template change drifts every node, so first add the NodePool disruption budget "
@@ -135,7 +137,7 @@ WORKED = {
 
 
 def test_the_worked_example() -> None:
-    files = [str(EXAMPLES / name) for name in ("policy.yaml", "nodepool.yaml")]
+    files = [str(WORKED_EXAMPLE / name) for name in ("policy.yaml", "nodepool.yaml")]
     result = run("-f", files[0], "-f", files[1])
     assert result.exit_code == 0
     assert result.stdout == (
@@ -167,10 +169,19 @@ def test_auto_has_the_figures_of_its_formula() -> None:
     assert judged(policy(), pool())[1]["pools"] == [WORKED | life]
 
 
-def test_the_folder_of_examples_is_the_worked_example() -> None:
+def test_the_folder_of_examples_has_a_reserve_and_a_drift_deadline() -> None:
     result = run("-f", str(EXAMPLES))
     assert result.exit_code == 0
-    assert f"{SUFFICIENT}\n{CALENDAR}\n" in result.stdout
+    assert (
+        f"{SUFFICIENT}\n"
+        "  A node is rotated in the last window before maxAge (14d6h).\n"
+        "  A node that is blocked has at least 2 more windows before it expires at age 21d6h.\n"
+        f"{CAPACITY}\n"
+        "  Nodes live 14d on average.\n"
+    ) in result.stdout
+    assert "Found 0 fatal findings, 0 warnings," in result.stdout
+    spec = yaml.safe_load((EXAMPLES / "policy.yaml").read_text(encoding="utf-8"))["spec"]
+    assert spec["drift"] == {"deadline": "168h"}
     folder = EXAMPLES / "saturday-only"
     assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 
