@@ -33,6 +33,8 @@ class WindowDemand:
     """Whether an exclusion covers the rest of the window, or a part of it."""
     frozen: bool = False
     """Whether the NodePool's freeze covers a part of the window that no exclusion covers."""
+    soaks: bool = False
+    """Whether due nodes wait for ``drift.soak`` in the window."""
 
 
 def demand_per_window(
@@ -48,6 +50,7 @@ def demand_per_window(
     due_times = sorted(node.due for node in due_nodes if node.due)
     leave_times = sorted(node.turn for node in due_nodes if node.turn)
     starts = sorted(node.rotation.start for node in queued if node.rotation)
+    soak_waits = {node.soak_wait for node in queued if node.soak_wait}
     surge = assumed.surge_time(policy) + expected_wait_after_ready(policy)
     drain = _usual_drain_time(policy, pool, nodes, assumed)
     drain_and_cooldown = drain + policy.cooldown_after
@@ -75,6 +78,7 @@ def demand_per_window(
                 early=bisect_left(early, end) - bisect_left(early, start),
                 excluded=allowed < window.end - start,
                 frozen=usable < allowed,
+                soaks=any(first < end and start <= last for first, last in soak_waits),
             )
 
 

@@ -15,9 +15,10 @@ from forecast.model.pool_model import PoolModel
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.start import pool_blocker
 from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.due import is_due, is_due_without_drift, is_requested
 from hooks.rotation.policy.schedule import overdue_from
-from hooks.rotation.policy.waits import backoff_end
+from hooks.rotation.policy.waits import Scope, backoff_end
 
 _DUE_RECHECK_INTERVAL: Final = timedelta(days=90)
 """The longest simulated wait before a node's due time is computed again.
@@ -163,7 +164,10 @@ class NodeLives:
             return causes.cause_of_blocker(blocker)
         if hazards := node.load.hazards_at(model.now):
             return causes.cause_of_hazards(hazards)
-        if node.attempts or model.timetable().next_attempt(node.claim).until > model.now:
+        wait = model.timetable().next_attempt(node.claim)
+        if wait.returns and (wait.until > model.now or wait.scope is Scope.NODE):
+            return Cause(Reason.WAITING_AFTER_RETURN)
+        if node.attempts or wait.until > model.now:
             return Cause(causes.ATTEMPTS_FAILED)
         return None
 

@@ -186,6 +186,8 @@ class PoolSimulator:
                 self._lives.enqueue_when_due(node)
                 continue
             waiting.append((node, blocker))
+            if blocker.reason is Reason.DRIFT_SOAK:
+                node.soak_wait = (node.soak_wait[0] if node.soak_wait else now, now)
             if (blocker.reason, blocker.until) not in seen:
                 seen.add((blocker.reason, blocker.until))
                 model.wait_for(blocker)

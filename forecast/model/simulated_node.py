@@ -283,6 +283,8 @@ class SimulatedNode:
     """The reason, if any, why an existing node will expire after the end of the forecast period."""
     overdue_cause: Cause | None = None
     """Why the node is not rotated by ``maxAge``, or why it still waits if it is older from the start."""
+    soak_wait: tuple[datetime, datetime] | None = None
+    """The first and the last time at which the node is skipped for ``drift.soak``."""
     node_name: str = ""
     """The name of the Node, or "" for a future node and for a NodeClaim that has no Node yet."""
     drift: DriftReplacement | None = None

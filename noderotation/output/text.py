@@ -104,6 +104,8 @@ def _window_remark(pool: PoolPlan, window: WindowDemand) -> str:
             if window.excluded
             else f"the NodePool is frozen during {part}"
         )
+    if window.soaks:
+        return "Drifted nodes wait for the soak (spec.drift.soak)"
     if window.due > window.capacity:
         return "the window is too short for all waiting nodes"
     return f"including {window.early} not yet due (rotateAhead)" if window.early else ""

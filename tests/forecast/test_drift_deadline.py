@@ -64,3 +64,13 @@ def test_the_warning_about_a_blocked_node_names_the_deadline(old: Object) -> Non
     assert outlook in run(command, WITH_DEADLINE, *BLOCKER, old).stdout
     assert outlook not in run(command, policy(rotateDrifted=True), *BLOCKER, old).stdout
     assert outlook not in run("plan --for 3d --all", WITH_DEADLINE, *BLOCKER, old).stdout
+
+
+def test_the_plan_names_the_soak_instead_of_blaming_the_windows() -> None:
+    nodes = [drifted(aged(name, 10), "-3h") for name in "abcd"]
+    objects = (policy(rotateDrifted=True, drift={"soak": "30h"}), pool(disruption=NO_DRIFT), *nodes)
+    text = run("plan --for 4d --all", *objects).stdout
+    assert text.count("Drifted nodes wait for the soak") == 2
+    assert "too short for all waiting nodes" not in text
+    answers = (run(f"plan --for 4d --node {name}", *objects).stdout for name in "ad")
+    assert ["spec.drift.soak" in each for each in answers] == [False, True]

@@ -44,6 +44,9 @@ def one_node(
     elif life.rotation is not None:
         reason = words.reason(life, report.zone_of(claim.pool))
         yield f"The node is {reason}. {words.explain_outcome(life)}"
+    if life.soak_wait is not None and cause is None:
+        soak = Cause(Reason.DRIFT_SOAK)
+        yield f"It waits, because {causes.meaning(soak.code)}. {causes.advice_for(soak, claim.pool)}"
     yield from _return_sentences(report, life)
     yield from _drift_sentences(report, life)
     yield parts.fatal_findings(report)

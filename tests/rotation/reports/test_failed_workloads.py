@@ -16,7 +16,7 @@ from hooks.rotation.model.records import Broken, Revision, Unrecovered, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS, find_troubles
 from hooks.rotation.state.records import to_annotation
-from tests.forecast.dumps import NOW, Object, deployment, node, ours, pod, policy, pool
+from tests.forecast.dumps import NOW, Object, deployment, node, ours, planned, pod, policy, pool
 from tests.rotation.reports.test_missed_windows import refuse
 from tests.rotation.test_ahead import observe, sync
 from tests.telemetry.halts import HALT
@@ -192,3 +192,12 @@ def test_the_commands_see_a_repair_before_the_next_window() -> None:
     assert returns(web()) == (entry,)
     assert returns(pod("other", "a")) == ()
     assert returns() == (entry,), "a dump without Pods does not show that the workload is gone"
+
+
+@pytest.mark.parametrize("hours", [[-21.5], [-45.5, -21.5]], ids=["one return", "two returns"])
+def test_the_plan_names_a_return_as_the_blocker_of_an_overdue_node(hours: list[float]) -> None:
+    returns = Returns(tuple(went_back(OWN_FAULT, hours=each) for each in hours))
+    rules = policy(strategy="MoveFirst", maxAge="72h")
+    world = (rules, pool(marks=ours(returns=to_annotation(returns))), old_node("200h"), web())
+    rotations = planned(*world, flags="--for 7d")["rotations"]
+    assert rotations[0]["overdueReason"] == "WaitingAfterReturn"
