@@ -203,6 +203,8 @@ class Return:
     """Whether a newer revision has ended the wait. The entry then only keeps its Nodes as they are."""
     is_up: bool = False
     """Whether each failed workload had been up for ``recoveryTimeout`` when it was last read."""
+    next_node_works: bool = False
+    """Whether other workloads work on the current revision. Only a lock before an expiry needs to know."""
 
     @property
     def is_own_fault(self) -> bool:

@@ -19,7 +19,7 @@ from hooks.rotation.model.blame import returns_against_the_revision
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import FailedWorkload, Return
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance, Safety
+from hooks.rotation.model.policy import DEFAULT_POLICY, OnLastChance
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Broken, Workload
 from hooks.rotation.model.verdicts import Cause
@@ -63,7 +63,7 @@ def read_outages(view: View) -> dict[Workload, bool]:
     broken = _failures_of_drains(view)
     chosen = [each for entry in returns if not entry.is_up for each in entry.failed_workloads]
     chosen += (each.workload for each in broken if not each.is_up)
-    chosen += (e for entry in returns if _may_page(view, entry) for e in entry.failed_workloads)
+    chosen += (e for entry in returns if _is_urgent(view, entry) for e in entry.failed_workloads)
     if (returns or broken) and _may_rotate(view):
         chosen += (each for entry in returns for each in entry.failed_workloads)
         chosen += (each.workload for each in broken)
@@ -83,12 +83,29 @@ def has_stayed_up(view: View, workload: Workload) -> bool:
     return any(soak_end((judge(pod, view.now),), soak) <= view.now for pod in health.pods)
 
 
-def _may_page(view: View, entry: Return) -> bool:
-    """Return whether the return can be urgent although its workloads are up."""
-    if entry.superseded:
-        return False
+def next_node_works(view: View, entry: Return) -> bool:
+    """Return whether other workloads show that the next node will work, if a page depends on that."""
     claim = view.claim_named(entry.claim)
-    return _blames_revision(view, entry) or (claim is not None and _expires_soon(view, claim))
+    policy = view.governance.policy
+    if policy is None or claim is None or not _expires_soon(view, claim):
+        return False
+    if entry.superseded or not any(each.may_lack_a_lock for each in entry.failures):
+        return False
+    if entry.next_node_works and not _may_rotate(view):
+        return True
+    revision = expected_revision(view.obs)
+    soak = policy.safety.canary_soak
+    try:
+        proven = proven_at(view.failures_reader, view.obs.claims, revision, soak, view.now)
+    except ReadError:
+        return False
+    return proven is not None
+
+
+def _is_urgent(view: View, entry: Return) -> bool:
+    """Return whether the return pages even if its workloads are up."""
+    urgencies = (_urgency_of_return(view, entry, each) for each in entry.failures)
+    return not entry.superseded and any(each is not Urgency.NONE for each in urgencies)
 
 
 def _may_rotate(view: View) -> bool:
@@ -173,17 +190,6 @@ def _may_yet_succeed(
     # The last chance stops the old Pod first, unless the move has gone back in that very window.
     if not failure.may_lack_a_lock or timetable.is_in_last_window(claim, entry.at):
         return False
-    return _may_stop_pod_first(view, governed.policy.safety)
-
-
-def _may_stop_pod_first(view: View, safety: Safety) -> bool:
-    """Return whether the policy allows it, and other workloads show that the next node will work."""
-    if safety.on_last_chance is OnLastChance.EXPIRE:
+    if governed.policy.safety.on_last_chance is OnLastChance.EXPIRE:
         return False
-    reader = view.failures_reader
-    revision = expected_revision(view.obs)
-    try:
-        proven = proven_at(reader, view.obs.claims, revision, safety.canary_soak, view.now)
-    except ReadError:
-        return False
-    return proven is not None
+    return next_node_works(view, entry)

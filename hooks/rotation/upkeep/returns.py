@@ -24,7 +24,7 @@ from hooks.rotation.move.repairs import without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
-from hooks.rotation.reports.failed_workloads import has_stayed_up, read_outages
+from hooks.rotation.reports.failed_workloads import has_stayed_up, next_node_works, read_outages
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
@@ -76,12 +76,10 @@ def _kept_returns(view: View) -> Iterator[Return]:
         if not _is_current(view, entry, down):
             continue
         found = [has_stayed_up(view, each) for each in entry.failed_workloads if each in down]
-        if not all(found):
-            yield replace(entry, is_up=False)
-        elif found and len(found) == len(entry.failed_workloads):
-            yield replace(entry, is_up=True)
-        else:
-            yield entry
+        is_up = entry.is_up and all(found)
+        if found and len(found) == len(entry.failed_workloads):
+            is_up = all(found)
+        yield replace(entry, is_up=is_up, next_node_works=next_node_works(view, entry))
 
 
 def _is_current(view: View, entry: Return, down: Mapping[Workload, bool]) -> bool:

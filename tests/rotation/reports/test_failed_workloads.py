@@ -201,3 +201,10 @@ def test_the_plan_names_a_return_as_the_blocker_of_an_overdue_node(hours: list[f
     world = (rules, pool(marks=ours(returns=to_annotation(returns))), old_node("200h"), web())
     rotations = planned(*world, flags="--for 7d")["rotations"]
     assert rotations[0]["overdueReason"] == "WaitingAfterReturn"
+
+
+def test_a_coming_expiry_that_does_not_page_causes_no_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Fleet, "controller", refuse)
+    monkeypatch.setattr(Fleet, "node", refuse)
+    entry = replace(went_back(LOCK, REGISTRY), is_up=True, next_node_works=True)
+    assert urgencies(entry, left="40h") == [Urgency.NONE] * 2
