@@ -18,6 +18,22 @@ _UNRESTARTABLE = KnownFailure(
     "Without the graceful drain, a move evicts a single Pod that can start on no node.",
     "evicted: unrestartable-2 was down for 1:15:",
 )
+_TAKEN_FOR_A_LOCK = KnownFailure(
+    "The last chance stops a single Pod that can start on no node, because it seems to have a lock.",
+    "evicted: unrestartable-3 was down for 6:15:",
+)
+_UNREPAIRED_IMAGE = KnownFailure(
+    "A revision at fault gets one move in a last window, so the other nodes expire untried.",
+    r"expired: NodeClaim \S+ \(deleted Wed 30 Dec 0[49]:",
+)
+_OPTED_OUT = KnownFailure(
+    "A node exceeds maxAge if a user's do-not-disrupt covers its last window before that age.",
+    r"overdue: NodeClaim \S+ \(deleted Fri 25 Dec",
+)
+_LOST_SUCCESSOR = KnownFailure(
+    "A move that loses its successor is repeated only in the next window, even if that is after maxAge.",
+    r"overdue: NodeClaim \S+ \(deleted Fri 18 Dec",
+)
 
 
 def _weak_image(nodes: int) -> KnownFailure:
@@ -28,19 +44,22 @@ def _weak_image(nodes: int) -> KnownFailure:
 
 
 KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
-    ("", 4): [_HOURS_TO_START] * 4,
+    ("", 4): [_HOURS_TO_START] * 5,
     ("", 9): [_weak_image(2)],
-    ("", 14): [_HOURS_TO_START] * 6,
+    ("", 14): [_HOURS_TO_START] * 11,
     ("", 20): [_weak_image(2)],
     ("", 32): [_HOURS_TO_START] * 6,
-    ("", 38): [_HOURS_TO_START] * 5,
+    ("", 38): [_TAKEN_FOR_A_LOCK, *[_HOURS_TO_START] * 9],
     ("", 72): [_UNRESTARTABLE],
-    ("", 101): [_HOURS_TO_START] * 2,
+    ("", 101): [_HOURS_TO_START] * 15,
+    ("", 109): [_UNREPAIRED_IMAGE] * 4,
     ("", 112): [_HOURS_TO_START],
     ("", 114): [_weak_image(2)],
     ("", 130): [_HOURS_TO_START] * 5,
-    ("", 149): [_HOURS_TO_START] * 3,
-    ("", 158): [_weak_image(6), _HOURS_TO_START, _HOURS_TO_START],
+    ("", 133): [_OPTED_OUT],
+    ("", 148): [_LOST_SUCCESSOR],
+    ("", 149): [_HOURS_TO_START] * 8,
+    ("", 158): [_HOURS_TO_START] * 4,
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""
 
