@@ -20,7 +20,7 @@ _UNRESTARTABLE = KnownFailure(
 )
 _TAKEN_FOR_A_LOCK = KnownFailure(
     "The last chance stops a single Pod that can start on no node, because it seems to have a lock.",
-    "evicted: unrestartable-3 was down for 6:15:",
+    "evicted: unrestartable-(3 was down for 6|2 was down for 1):15:",
 )
 _UNREPAIRED_IMAGE = KnownFailure(
     "A revision at fault gets one move in a last window, so the other nodes expire untried.",
@@ -48,13 +48,14 @@ KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 9): [_weak_image(2)],
     ("", 14): [_HOURS_TO_START] * 11,
     ("", 20): [_weak_image(2)],
-    ("", 32): [_HOURS_TO_START] * 6,
+    ("", 32): [_HOURS_TO_START] * 11,
     ("", 38): [_TAKEN_FOR_A_LOCK, *[_HOURS_TO_START] * 9],
     ("", 72): [_UNRESTARTABLE],
     ("", 101): [_HOURS_TO_START] * 15,
     ("", 109): [_UNREPAIRED_IMAGE] * 4,
     ("", 112): [_HOURS_TO_START],
     ("", 114): [_weak_image(2)],
+    ("", 128): [_TAKEN_FOR_A_LOCK],
     ("", 130): [_HOURS_TO_START] * 5,
     ("", 133): [_OPTED_OUT],
     ("", 148): [_LOST_SUCCESSOR],

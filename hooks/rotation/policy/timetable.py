@@ -111,7 +111,12 @@ class Timetable:
                         wait_after_returns(self.policy, self._window_over, scope, returns, overdue)
                     )
         shortened = (self.cut_short(claim, wait) for wait in waits)
-        return max(shortened, key=lambda wait: wait.until, default=NO_WAIT)
+        longest = max(shortened, key=lambda wait: wait.until, default=NO_WAIT)
+        # After the last start, each look for a repaired image would end and repeat the page for the expiry.
+        looks = [wait for wait in waits if wait.awaits_unseen_repair]
+        if looks and longest.until > last_start(self.policy, claim):
+            return max((longest, *looks), key=lambda wait: wait.until)
+        return longest
 
     def cut_short(self, claim: Claim, wait: Wait) -> Wait:
         """Return the wait so that it outlasts neither the node's last window nor its drift deadline."""

@@ -56,6 +56,12 @@ class Wait:
     """The returns that the wait follows, oldest first."""
     points_to: Cause = Cause.UNKNOWN
 
+    @property
+    def awaits_unseen_repair(self) -> bool:
+        """Whether the rest of a window waits for a faulty revision of which no node is left."""
+        is_for_revision = self.scope is Scope.NODEPOOL and self.points_to is Cause.REVISION
+        return is_for_revision and self.returns[-1].revision_gone is not None
+
 
 NO_WAIT: Final = Wait()
 

@@ -121,6 +121,8 @@ def test_in_a_last_window_it_looks_after_each_back_off_unless_a_fallback_could_s
     gone = [replace(each, revision_gone=opens(0) + 2 * HOUR) for each in AGAINST_THE_REVISION]
     assert next_start(*gone, claim=expiring(0)) == opens(0) + 150 * MINUTE
     assert next_start(*gone, claim=expiring(1)) == opens(1)
+    too_late = replace(NODE, expire_after=opens(0) + 3 * HOUR - NODE.created)
+    assert next_start(*gone, claim=too_late) == opens(1)
     assert next_start(*gone, claim=expiring(0), policy=replace(POLICY, fallback=True)) == opens(1)
 
 
