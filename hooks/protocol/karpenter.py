@@ -70,6 +70,8 @@ from hooks.rotation.model.urgent import UrgentRequest
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
+_DRAINED: Final = ("Drained", "InstanceTerminating")
+"""The conditions that show the end of a drain. Older releases of Karpenter set only the second."""
 _DISRUPTION_REASON: Final = "DisruptionReason"
 _REBOOTING: Final = "Rebooting"
 _NODES: Final = "nodes"
@@ -157,7 +159,8 @@ def claim_from(shape: ClaimShape) -> Claim:
         ready=is_true.get(READY, False),
         registered=is_true.get(_REGISTERED, False),
         drifted=is_true.get(_DRIFTED, False),
-        drifted_at=_drifted_at(conditions) if is_true.get(_DRIFTED) else None,
+        drifted_at=_true_since(conditions, _DRIFTED) if is_true.get(_DRIFTED) else None,
+        drained_at=_true_since(conditions, *_DRAINED) if deleting_since else None,
         node_name=node_name,
         hostname=labels.get("hostname") or node_name,
         pool=labels.get("pool", ""),
@@ -195,10 +198,11 @@ def claim_from(shape: ClaimShape) -> Claim:
     )
 
 
-def _drifted_at(conditions: Sequence[ClaimCondition]) -> datetime | None:
-    drifted = next(each for each in conditions if each["type"] == _DRIFTED)
-    at = parse_timestamp(drifted.get("since"))
-    return at if isinstance(at, datetime) else None
+def _true_since(conditions: Sequence[ClaimCondition], *kinds: str) -> datetime | None:
+    """Return when the first of the conditions of these types became true, or None if that is unknown."""
+    true = (e for e in conditions if e["type"] in kinds and e["status"] == CONDITION_TRUE)
+    times = (parse_timestamp(each.get("since")) for each in true)
+    return min((at for at in times if isinstance(at, datetime)), default=None)
 
 
 def _disruption(conditions: Sequence[ClaimCondition]) -> str:

@@ -11,13 +11,20 @@ from typing import Any, Final
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.records import valid_record
 from hooks.rotation.model.durations import parse_timestamp
-from hooks.rotation.model.lane import ACTIVE_ROTATION_KEYS, LANE_KEYS, STORED_FIELDS, Lane, Mode
+from hooks.rotation.model.lane import (
+    ACTIVE_ROTATION_KEYS,
+    LANE_KEYS,
+    NO_WORKLOADS,
+    STORED_FIELDS,
+    Lane,
+    Mode,
+)
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.records import VerificationRecord
 
 
 def _parse_hashes(text: str) -> frozenset[str]:
-    return frozenset(text.split(",") if text else ())
+    return frozenset(text.split(",") if text else ()) - {NO_WORKLOADS}
 
 
 _PARSERS: Final[Mapping[object, Callable[[str], Any]]] = {

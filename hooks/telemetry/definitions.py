@@ -97,7 +97,7 @@ VERIFICATIONS_OVERDUE: Final = _gauge(
 )
 WAITING_DRAINS: Final = _gauge(
     "waiting_drains",
-    "Number of rotations in which the only Pods left to drain cannot be evicted yet.",
+    "Number of rotations that only wait, for blocked Pods or for the old instance to shut down.",
 )
 CANARY: Final = _gauge(
     "canary_active",

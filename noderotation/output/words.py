@@ -429,6 +429,8 @@ def _describe_successor(flight: ActiveRotation) -> str:
             " This rotation tests a new node image or NodePool template, so no other rotation "
             "starts."
         )
+    elif flight.lane.is_waiting and not flight.lane.reserved:
+        successor += " The workloads have left the old node, so other nodes are rotated."
     elif flight.lane.is_waiting:
         successor += " The drain only waits for its remaining Pods, so unrelated nodes are rotated."
     return successor

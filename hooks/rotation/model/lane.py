@@ -19,6 +19,8 @@ from hooks.rotation.model.records import VerificationRecord
 MAX_LANES: Final = 50
 MAX_WAITING: Final = 25
 """The number of waiting rotations from which no node is forced, so that lanes remain for healthy nodes."""
+NO_WORKLOADS: Final = "none"
+"""The value of ``waiting`` that reserves nothing. An empty value would remove the annotation."""
 
 
 class Mode(StrEnum):

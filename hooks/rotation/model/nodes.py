@@ -54,6 +54,8 @@ class Claim:
     drifted: bool = False
     drifted_at: datetime | None = None
     """When the NodeClaim became Drifted, or None if it is not Drifted or the time is unknown."""
+    drained_at: datetime | None = None
+    """When Karpenter finished the drain, after which the instance can take many minutes to shut down."""
     node_name: str = ""
     hostname: str = ""
     """The NodeClaim's ``kubernetes.io/hostname`` label, or the name of its Node if the label is missing."""

@@ -1,4 +1,4 @@
-"""Lets unrelated nodes be rotated while a drain only waits for Pods that Karpenter cannot evict.
+"""Lets unrelated nodes be rotated while a drain only waits: for blocked Pods, or for the instance to stop.
 
 Such a rotation keeps its lane's annotations and reserves the workloads that are still on its node, but it
 no longer counts against ``parallelism``. Further rotations start in further lanes.
@@ -19,6 +19,7 @@ from hooks.rotation.health.evidence import lags_during_drain
 from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.decision import Upkeep, delay_until_next_sync
+from hooks.rotation.model.lane import NO_WORKLOADS
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
@@ -40,13 +41,16 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
     now = rotation.now
     if governed is None:
         return Upkeep()
-    earliest = may_wait_from(governed.policy, since)
+    drained_at = rotation.claim.drained_at
+    earliest = may_wait_from(governed.policy, drained_at or since)
     if now < earliest:
         return Upkeep(resync_after=delay_until_next_sync(now, earliest))
     # If the Pods cannot be read, the rotation stays as it is.
     upkeep = Upkeep()
     with suppress(ReadError):
-        if lane.reserved == lane.workloads:
+        if drained_at is not None:
+            upkeep += _release_lane(rotation)
+        elif lane.reserved == lane.workloads:
             upkeep += _release_workloads(rotation, governed.policy, since)
         if lane.is_waiting and lane.to_verify is not None and lane.to_verify.canary:
             upkeep += _end_canary(rotation, governed.situation, lane.to_verify)
@@ -63,6 +67,14 @@ def release_due_successor(rotation: Rotation, successor: Claim) -> tuple[Unprote
     return (UnprotectNode(node.name, rotation.claim.name),) if is_due else ()
 
 
+def _release_lane(rotation: Rotation) -> Upkeep:
+    """Release all workloads of a rotation whose node is empty, once they have recovered."""
+    reader = rotation.brief_reader
+    if rotation.lane.waiting == frozenset() or not _have_recovered(reader, rotation.lane.to_verify):
+        return Upkeep()
+    return Upkeep({names.WAITING: NO_WORKLOADS})
+
+
 def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> Upkeep:
     """Mark a drain that only waits, and release the workloads that have left its node and recovered."""
     claim = rotation.claim
@@ -72,7 +84,8 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     remaining = pods_to_drain(reader.pods_on(claim.node_name))
     pods = [pod for pod in remaining if is_disrupted(pod) or pod.deleting]
     if not pods:
-        return Upkeep()
+        # A move has emptied the node before the deletion, so the Pods have had their cooldown.
+        return Upkeep() if claim.move is None else _release_lane(rotation)
     recovered = _have_recovered(reader, lane.to_verify)
     # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
     settled = recovered and not any(pod.deleting for pod in pods)
@@ -94,7 +107,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
         f" {describe_blockers(reader, claim.node_name, now)}."
     )
     event = attempt_event(rotation.pool, claim, names.ROTATION_WAITING, note, now)
-    return Upkeep({names.WAITING: ",".join(sorted(reserved))}, writes=(event,))
+    return Upkeep({names.WAITING: ",".join(sorted(reserved)) or NO_WORKLOADS}, writes=(event,))
 
 
 def _end_canary(rotation: Rotation, situation: Situation, record: VerificationRecord) -> Upkeep:

@@ -1,0 +1,41 @@
+"""Tests that an empty instance that is slow to shut down delays no other node."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import pairwise
+
+import pytest
+
+from tests.rotation.move.nights import (
+    NEW_IMAGE,
+    events,
+    fewest_ready,
+    leftovers,
+    night,
+    remaining_old_nodes,
+    service,
+    with_features,
+)
+from tests.twin import playing
+from tests.twin.clusters import HOUR, MINUTE, Arrival
+
+
+@pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
+@pytest.mark.parametrize("changes", [(), (NEW_IMAGE,)], ids=["same image", "new image"])
+def test_the_next_node_waits_only_for_the_cooldown(
+    monkeypatch: pytest.MonkeyPatch, strategy: str, changes: tuple[Arrival, ...]
+) -> None:
+    monkeypatch.setattr(playing, "PACE", replace(playing.PACE, instance_stop=40 * MINUTE))
+    cluster = with_features(
+        strategy=strategy, surge={"cooldownAfter": "3m"}, safety={"canarySoak": "2m"}
+    )
+    run = night(service("web", 3, cpu="2500m"), *changes, like=cluster, until=3 * HOUR)
+    gaps = [later.at - earlier.at for earlier, later in pairwise(run.drains)]
+    assert len(gaps) == 2
+    assert all(3 * MINUTE <= gap < 12 * MINUTE for gap in gaps), gaps
+    assert len(events(run, "RotationCompleted")) == 3
+    assert fewest_ready(run, "web") == 2
+    assert not remaining_old_nodes(run)
+    assert not leftovers(run)
+    assert not events(run, "RotationHalted")
