@@ -457,7 +457,7 @@ spec:
                         required:
                           description: >-
                             The keys of node labels that the successor must share with the old node.
-                            Include topology.kubernetes.io/zone to stay in the zone of the Pods' volumes. If
+                            The Pods' volumes, topology spread and affinities keep the zone in any case. If
                             Karpenter cannot provision a matching node, noderotation retries with fewer
                             labels, but never drops kubernetes.io/arch or kubernetes.io/os. To guarantee a
                             zone or a capacity type, require it in the NodePool or in the Pods.

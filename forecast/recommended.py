@@ -24,8 +24,8 @@ RECOMMENDED_POLICY: Final = replace(
     rotate_drifted=True,
     drift_soak=timedelta(hours=20),
     drift_deadline=timedelta(hours=168),
-    # A node that fell back to on-demand can then be replaced by a spot node, as it is after an expiry.
-    required=tuple(key for key in DEFAULT_POLICY.required if key != names.CAPACITY_TYPE_LABEL),
+    # Karpenter then chooses the zone and the capacity type, as far as the Pods leave it the choice.
+    required=(names.ARCH_LABEL,),
 )
 """The settings of the recommended RotationPolicy. It has no name, selector, windows or ``maxAge``."""
 DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": ["Drifted"]}

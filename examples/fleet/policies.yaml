@@ -15,7 +15,7 @@ spec:
   drift: {soak: 20h, deadline: 168h}
   surge:
     matchNodeRequirements:
-      required: [topology.kubernetes.io/zone, kubernetes.io/arch]
+      required: [kubernetes.io/arch]
   maintenanceWindows:
     - timezone: Europe/Berlin
       days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]

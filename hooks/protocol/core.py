@@ -254,6 +254,7 @@ def pod_from(shape: PodShape) -> Pod:
         anti_affinity=placement.pod_terms(affinity.get("podAntiAffinity"), meta),
         spread=placement.spread_constraints(spec, meta),
         preferred_spread=placement.preferred_spread(spec, meta),
+        preferred_labels=placement.preferred_labels(spec),
         tolerations=placement.tolerations(spec),
         host_ports=placement.host_ports(spec),
         volumes=placement.volumes(spec, meta),

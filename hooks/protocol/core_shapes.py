@@ -174,10 +174,18 @@ class NodeTerms(TypedDict):
     nodeSelectorTerms: list[NodeTerm]
 
 
+class WeightedNodeTerm(TypedDict, total=False):
+    """A preferred node affinity term."""
+
+    weight: StrictInt | None
+    preference: NodeTerm | None
+
+
 class NodeAffinity(TypedDict, total=False):
-    """The ``spec.affinity.nodeAffinity`` of a Pod. Only the required rules are read."""
+    """The ``spec.affinity.nodeAffinity`` of a Pod."""
 
     requiredDuringSchedulingIgnoredDuringExecution: NodeTerms | None
+    preferredDuringSchedulingIgnoredDuringExecution: list[WeightedNodeTerm] | None
 
 
 class SelectorShape(TypedDict, total=False):
@@ -202,21 +210,16 @@ class PodTermShape(TypedDict):
     whenUnsatisfiable: NotRequired[str | None]
 
 
-class PodAffinity(TypedDict, total=False):
-    """The ``podAffinity`` of a Pod. Only the required terms are read."""
-
-    requiredDuringSchedulingIgnoredDuringExecution: list[PodTermShape] | None
-
-
 class WeightedPodTerm(TypedDict):
-    """A preferred Pod anti-affinity term. Its weight is not read."""
+    """A preferred Pod affinity or anti-affinity term. Its weight is not read."""
 
     podAffinityTerm: PodTermShape
 
 
-class PodAntiAffinity(PodAffinity, total=False):
-    """The ``podAntiAffinity`` of a Pod."""
+class PodAffinity(TypedDict, total=False):
+    """The ``podAffinity`` or the ``podAntiAffinity`` of a Pod."""
 
+    requiredDuringSchedulingIgnoredDuringExecution: list[PodTermShape] | None
     preferredDuringSchedulingIgnoredDuringExecution: list[WeightedPodTerm] | None
 
 
@@ -247,7 +250,7 @@ class Affinity(TypedDict, total=False):
 
     nodeAffinity: NodeAffinity | None
     podAffinity: PodAffinity | None
-    podAntiAffinity: PodAntiAffinity | None
+    podAntiAffinity: PodAffinity | None
 
 
 class TolerationShape(TypedDict, total=False):

@@ -77,6 +77,19 @@ def preferred_spread(spec: PodSpec, meta: ObjectMeta) -> tuple[PodTerm, ...]:
     return tuple(terms)
 
 
+def preferred_labels(spec: PodSpec) -> tuple[Requirement, ...]:
+    """Return the node labels that a Pod prefers most, and ``Exists`` for each key of a preferred affinity."""
+    affinity = spec.get("affinity") or {}
+    found: list[Requirement] = []
+    # Like Karpenter, take only the node affinity term with the highest weight.
+    if terms := (affinity.get("nodeAffinity") or {}).get(_PREFERRED):
+        heaviest = max(terms, key=lambda term: term.get("weight") or 0)
+        found += parse_requirements((heaviest.get("preference") or {}).get("matchExpressions"))
+    for weighted in (affinity.get("podAffinity") or {}).get(_PREFERRED) or ():
+        found.append(Requirement(weighted["podAffinityTerm"]["topologyKey"], "Exists"))
+    return tuple(found)
+
+
 def _parse_terms(
     shapes: Iterable[PodTermShape], meta: ObjectMeta, field: str
 ) -> tuple[PodTerm, ...]:

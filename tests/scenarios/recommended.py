@@ -6,7 +6,6 @@ from datetime import datetime, timedelta
 
 from tests.scenarios.policies import ALWAYS_OPEN, policy
 from tests.scenarios.stage import Object
-from tests.scenarios.wishes import ZONE
 
 NO_DRIFT: Object = {"nodes": "0", "reasons": ["Drifted"]}
 """The disruption budget that blocks Karpenter's drift."""
@@ -45,6 +44,6 @@ def recommended_policy(pool: str, now: datetime) -> Object:
         "ageThreshold": "calendar",
         "rotateAhead": True,
         "rotateDrifted": True,
-        "surge": {"matchNodeRequirements": {"required": [ZONE, "kubernetes.io/arch"]}},
+        "surge": {"matchNodeRequirements": {"required": ["kubernetes.io/arch"]}},
     }
     return policy(pool) | {"spec": spec}

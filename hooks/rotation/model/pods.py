@@ -146,6 +146,8 @@ class Pod:
     """The topology spread constraints. Like ``affinity`` and ``anti_affinity``, this omits preferences."""
     preferred_spread: tuple[PodTerm, ...] = ()
     """The preferred anti-affinity terms, and the topology spread constraints with ``ScheduleAnyway``."""
+    preferred_labels: tuple[Requirement, ...] = ()
+    """What the Pod's preferred node affinity and preferred Pod affinity ask of its node's labels."""
     host_ports: tuple[HostPort, ...] = ()
     volumes: tuple[Volume, ...] = ()
     claims_devices: bool = False

@@ -144,12 +144,13 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
             "more than an hour, so drains may begin long after the maintenance window. Load balancers "
             "usually need a few minutes, so write a value such as 5m.",
         )
-    if names.ZONE_LABEL not in policy.required:
+    # A move sends a Pod back that fails in another zone, and Recreate ignores the list.
+    if names.ZONE_LABEL not in policy.required and not policy.move_first and not policy.recreate:
         yield warning(
             Code.ZONE_NOT_REPLICATED,
-            f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A "
-            "successor may be provisioned in another zone, where Pods with zonal volumes "
-            "cannot start. Add that label to surge.matchNodeRequirements.required.",
+            f"surge.matchNodeRequirements.required does not list {names.ZONE_LABEL}. A Pod keeps "
+            "its zone only for a PersistentVolume, a topology spread or an affinity, and cannot go "
+            "back if it fails in another zone. Add that label, or set strategy: MoveFirst.",
         )
 
 

@@ -248,7 +248,7 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
         (claim.hostname or claim.node_name, *expiring_hosts),
         rotation.reader.daemon_sets(),
         frozenset(node.avoided for node in rejected if node.avoided),
-        rejected_new_node=bool(new),
+        rejected_new_nodes=tuple(new),
         may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE
         and _attempt_may_enlarge(rotation, claim),
         # A new node may start and never work, so the last attempt takes any node that has room.

@@ -38,6 +38,7 @@ _LABEL_VALUE: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?
 # because a new node never has the hostname of an existing one.
 _WEIGHT_ALL_PREFERRED: Final = 100
 _WEIGHT_ONE_PREFERRED: Final = 50
+_WEIGHT_SIZE: Final = 40
 _WEIGHT_AVOIDED_HOSTS: Final = 25
 """The weight of the node affinity preference that steers the placeholder Pod away from certain nodes."""
 
@@ -47,13 +48,19 @@ def node_affinity(
     preferred: tuple[Requirement, ...],
     avoided: Iterable[str],
     one_of: tuple[Requirement, ...] = (),
+    size: tuple[Requirement, ...] = (),
 ) -> Manifest:
     """Return the ``nodeAffinity`` of a Pod manifest, or an empty dict if there are no rules.
 
     A node must meet all of ``required``, and at least one of ``one_of`` if given. ``avoided`` lists the
-    hostnames that the Pod prefers to avoid, the most important first.
+    hostnames that the Pod prefers to avoid, the most important first. ``size`` is the preference that
+    Karpenter should give up last.
     """
     affinity: Manifest = {}
+    # Karpenter gives up all alternatives but the last before it gives up a preference. The first
+    # alternative, for which it can provision a node, must then be left.
+    if one_of and (preferred or size):
+        one_of = (*one_of, one_of[0])
     if required or one_of:
         terms = {
             "nodeSelectorTerms": [
@@ -64,22 +71,28 @@ def node_affinity(
         affinity["requiredDuringSchedulingIgnoredDuringExecution"] = terms
     # Avoiding hosts is only a preference, because Karpenter provisions no node for a Pod with a
     # hostname requirement. Only the first 100 hostnames are used.
-    preferences = [*_preferred_terms(preferred), *_avoid_hosts_terms(avoided)]
+    preferences = [*_preferred_terms(preferred, size), *_avoid_hosts_terms(avoided)]
     if preferences:
         affinity["preferredDuringSchedulingIgnoredDuringExecution"] = preferences
     return affinity
 
 
-def _preferred_terms(preferred: tuple[Requirement, ...]) -> list[Manifest]:
+def _preferred_terms(
+    preferred: tuple[Requirement, ...], size: tuple[Requirement, ...]
+) -> list[Manifest]:
     """Return weighted node affinity terms that favor nodes with the ``preferred`` labels."""
     keys = dict.fromkeys(requirement.key for requirement in preferred)
     groups = [tuple(item for item in preferred if item.key == key) for key in keys]
     # The term with the highest weight asks for all the labels at once. If there are several labels,
     # each also gets its own term with a lower weight, so that a partial match is still preferred.
-    return [
-        *([_weighted_term(_WEIGHT_ALL_PREFERRED, preferred)] if preferred else []),
-        *(_weighted_term(_WEIGHT_ONE_PREFERRED, group) for group in groups if len(groups) > 1),
-    ]
+    terms = []
+    if preferred:
+        terms.append(_weighted_term(_WEIGHT_ALL_PREFERRED, (*preferred, *size)))
+    if len(groups) > 1:
+        terms += (_weighted_term(_WEIGHT_ONE_PREFERRED, (*group, *size)) for group in groups)
+    if size:
+        terms.append(_weighted_term(_WEIGHT_SIZE, size))
+    return terms
 
 
 def _avoid_hosts_terms(hosts: Iterable[str]) -> list[Manifest]:

@@ -24,6 +24,7 @@ from hooks.rotation.model.selectors import matches
 from hooks.rotation.successor.pod_constraints import node_constraints_of
 from hooks.rotation.successor.pod_requests import (
     FINISHED_PHASES,
+    NETWORK_RESOURCES,
     PODS_RESOURCE,
     effective_requests,
     is_extended,
@@ -51,9 +52,9 @@ class AvoidReason(StrEnum):
     # This includes conflicts by anti-affinity or topology spread.
     OCCUPIED = "occupied"
     """Other Pods on the Node are in the way, for example by using the capacity or a host port."""
-    # A Pod's requests cannot ask for a higher limit of either kind.
+    # The placeholder Pod's requests ask for none of these.
     SMALL = "small"
-    """The Node's limit on the number of Pods or attached volumes is too low."""
+    """The Node's limit on the number of Pods, attached volumes or network interfaces is too low."""
     UNHEALTHY = "unhealthy"
     """A health condition of the Node reports a fault."""
     ZONE = "zone"
@@ -344,6 +345,8 @@ def _check_resources(
                 advertised = (host.allocatable or {}).get(name, zero)
                 absent = is_extended(name) and advertised < devices.get(name, 1)
                 cause = AvoidReason.UNPREPARED if absent else AvoidReason.OCCUPIED
+                if name in NETWORK_RESOURCES and not absent:
+                    cause = AvoidReason.SMALL
                 why = (
                     f"needs {name}, of which the Node advertises {format_quantity(advertised)} and the"
                     f" old Node {format_quantity(devices[name])}. Configure the device plugin to"

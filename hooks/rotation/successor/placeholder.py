@@ -31,6 +31,11 @@ from hooks.rotation.successor.affinity import (
     node_affinity,
 )
 from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
+from hooks.rotation.successor.minimum_size import (
+    estimate_minimum_size,
+    same_family,
+    size_after_rejection,
+)
 from hooks.rotation.successor.node_fit import AvoidReason, hostname_terms, term_matches_pod
 from hooks.rotation.successor.nodepool_limits import exceeded_limits, instance_capacity
 from hooks.rotation.successor.placeholder_size import (
@@ -38,11 +43,21 @@ from hooks.rotation.successor.placeholder_size import (
     ClampResult,
     PlaceholderSize,
     compute_placeholder_size,
+    expected_daemon_pods,
     unlisted_extended_resources,
 )
-from hooks.rotation.successor.pod_constraints import combine_pod_constraints
-from hooks.rotation.successor.pod_requests import PodCounts, max_resources, reschedulable_pods
-from hooks.rotation.successor.requirements import labels_satisfy, require_same_instance_type
+from hooks.rotation.successor.pod_constraints import Term, combine_pod_constraints
+from hooks.rotation.successor.pod_requests import (
+    NETWORK_RESOURCES,
+    PodCounts,
+    max_resources,
+    reschedulable_pods,
+)
+from hooks.rotation.successor.requirements import (
+    conflicting_requirement,
+    labels_satisfy,
+    require_same_instance_type,
+)
 from hooks.rotation.successor.spread import SpreadRules, spread_rules
 from hooks.rotation.successor.taints import placeholder_tolerations
 
@@ -50,8 +65,6 @@ _MAX_NAME_LENGTH: Final = 253
 _MAX_LABEL_LENGTH: Final = 63
 _HASH_DIGITS: Final = 8
 _NEW_NODE_CPU_SHARE: Final = Fraction(9, 10)
-_SAFE_POD_COUNT: Final = 8
-"""A number of Pods that is within the maximum Pod count of nearly every instance type."""
 _OTHER_PLACEHOLDERS: Final = PodTerm(
     names.HOSTNAME_LABEL, Selector((), (Requirement(names.SURGE_FOR, "Exists"),))
 )
@@ -90,8 +103,8 @@ class PlaceholderContext:
     daemon_sets: tuple[Pod, ...] = ()
     avoided: frozenset[str] = frozenset()
     """The reasons (:class:`AvoidReason` values) for which this rotation attempt has rejected Nodes so far."""
-    rejected_new_node: bool = False
-    """Whether one of those Nodes was provisioned during the attempt."""
+    rejected_new_nodes: tuple[Node, ...] = ()
+    """Those of the rejected Nodes that were provisioned during the attempt."""
     may_enlarge: bool = True
     """Whether the attempt may ask for a larger node than the old one."""
     keeps_spread: bool = True
@@ -166,14 +179,8 @@ def build_placeholder(
     if AvoidReason.ZONE in context.avoided and names.ZONE_LABEL in node.labels:
         old_zone = Requirement(names.ZONE_LABEL, "In", (node.labels[names.ZONE_LABEL],))
         label_requirements = {**label_requirements, names.ZONE_LABEL: (old_zone,)}
-    if AvoidReason.SMALL in context.avoided and sizing.clamped.outcome is not ClampOutcome.REFUSED:
-        policy = replace(policy, required=(*policy.required, names.INSTANCE_TYPE_LABEL))
-    # A node chosen by the requests alone might allow too few Pods, or divide its devices differently.
-    elif _is_limited_by_pod_count(claim, sizing) or any(
-        cut.is_shared_device for cut in sizing.clamped.cuts
-    ):
-        policy = replace(policy, preferred=(*policy.preferred, names.INSTANCE_TYPE_LABEL))
-    spread = spread_rules(pool, pods) if context.keeps_spread else SpreadRules()
+    required_size, preferred_size = _size_rules(pool, claim, node, pods, sizing, context)
+    spread = spread_rules(pool, node, pods) if context.keeps_spread else SpreadRules()
     # Like the policy's own keys, these are relaxed after attempts that got no node.
     added_keys = [key for key in spread.same_labels if key not in policy.required]
     policy = replace(policy, required=(*policy.required, *added_keys))
@@ -192,9 +199,15 @@ def build_placeholder(
     elif (
         clamped.outcome is ClampOutcome.CLAMPED
         and context.may_enlarge
-        and not context.rejected_new_node
+        and not context.rejected_new_nodes
     ):
         tentative = {names.TENTATIVE_SIZE: TentativeSize.ESTIMATED.value}
+    # The moved Pods would have to wait for what the placeholder Pod has taken. One unit is enough to get an
+    # instance type that has the resource.
+    requests = {
+        name: min(amount, Fraction(1)) if name in NETWORK_RESOURCES else amount
+        for name, amount in requests.items()
+    }
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
     only_rotation = policy.parallelism == 1 and all(
@@ -202,10 +215,11 @@ def build_placeholder(
     )
     parts = {
         "nodeAffinity": node_affinity(
-            (*node_rules.required, *not_rejected),
+            (*node_rules.required, *required_size, *not_rejected),
             node_rules.preferred,
             () if pool.rejects_hostname_preference else hosts,
             () if only_rotation else _not_used_by_other_rotation(claim),
+            preferred_size,
         ),
         "podAntiAffinity": anti_affinity(
             (
@@ -260,7 +274,7 @@ def build_placeholder(
 def _needs_larger_node(sizing: PlaceholderSize, context: PlaceholderContext) -> bool:
     """Return whether a node of the old size is known to be too small, and a larger one is worth a try."""
     outcome = sizing.clamped.outcome
-    was_too_small = context.rejected_new_node and AvoidReason.OCCUPIED in context.avoided
+    was_too_small = bool(context.rejected_new_nodes) and AvoidReason.OCCUPIED in context.avoided
     too_small = outcome is ClampOutcome.BAND_EXCEEDED or (
         outcome is ClampOutcome.CLAMPED and was_too_small
     )
@@ -306,20 +320,33 @@ def _requests_forcing_new_node(claim: Claim, sizing: PlaceholderSize) -> Resourc
     return {"cpu": Fraction(floor(free * _NEW_NODE_CPU_SHARE * 1000), 1000)} if free > 0 else {}
 
 
-def _is_limited_by_pod_count(claim: Claim, sizing: PlaceholderSize) -> bool:
-    """Return whether the old node's Pods use a larger share of its Pod limit than of its CPU and memory.
-
-    An example is a node that runs 100 of at most 110 Pods, which request half of its CPU and memory.
-    """
-    allocatable = claim.allocatable or {}
-    count = sizing.census.counted
-    shares = (
-        sizing.requests.get(name, 0) / allocatable[name]
-        for name in ("cpu", "memory")
-        if allocatable.get(name)
+def _size_rules(
+    pool: Pool,
+    claim: Claim,
+    node: Node,
+    pods: Sequence[Pod],
+    sizing: PlaceholderSize,
+    context: PlaceholderContext,
+) -> tuple[Term, Term]:
+    """Return the required and the preferred node labels for what the Pod's requests cannot ask for."""
+    daemons = expected_daemon_pods(pool, node, context.daemon_sets)
+    # An estimate is only a preference, which Karpenter gives up if the NodePool has no such machine.
+    wanted = estimate_minimum_size(node, pods, daemons).requirements
+    # Another family may have other devices, and divide them differently.
+    if any(cut.is_shared_device for cut in sizing.clamped.cuts):
+        wanted += same_family(node)
+    if AvoidReason.SMALL not in context.avoided:
+        return (), tuple(dict.fromkeys(wanted))
+    too_small = [each for each in context.rejected_new_nodes if each.avoided == AvoidReason.SMALL]
+    needed = size_after_rejection(node, too_small)
+    may_be_unavailable = (
+        count_capacity_failures(claim) > 0
+        or sizing.clamped.outcome is ClampOutcome.REFUSED
+        or conflicting_requirement(names.INSTANCE_TYPE_LABEL, node.labels, pool.requirements)
     )
-    # Eight Pods or fewer never count as limited, because nearly every instance type allows that many.
-    return count > _SAFE_POD_COUNT and count > max(shares, default=0) * allocatable.get("pods", 0)
+    if may_be_unavailable:
+        return (), tuple(dict.fromkeys((*wanted, *needed)))
+    return needed, tuple(rule for rule in dict.fromkeys(wanted) if rule not in needed)
 
 
 def _anti_affinity_terms(moving_pods: Sequence[Pod], pods: Sequence[Pod]) -> Iterator[PodTerm]:

@@ -19,6 +19,9 @@ from hooks.rotation.model.quantity import Quantity, Resources
 FINISHED_PHASES: Final = frozenset({"Succeeded", "Failed"})
 PODS_RESOURCE: Final = "pods"
 """The name of the ``pods`` resource. Each Pod uses one unit of it, but no Pod can request it."""
+POD_ENI_RESOURCE: Final = "vpc.amazonaws.com/pod-eni"
+NETWORK_RESOURCES: Final = frozenset({POD_ENI_RESOURCE, "vpc.amazonaws.com/PrivateIPv4Address"})
+"""The network interfaces and addresses that AWS assigns to a Pod, and frees only some time after its end."""
 
 
 class PodSkipReason(StrEnum):

@@ -4,20 +4,26 @@ The scheduler binds the placeholder Pod to any existing node that meets its requ
 provisions nothing. So the placeholder Pod *requires* what the old node's Pods only prefer, and is replaced
 by a Pod without those requirements if Karpenter provides no node.
 
-The requirements only preserve the spread. Pods that share the old node may share its successor.
+The requirements only preserve the spread. Pods that share the old node may share its successor. A Pod that
+has the zone or the capacity type that it prefers keeps that in the same way.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod, PodTerm
 from hooks.rotation.successor.node_fit import hostname_terms, term_matches_pod
 from hooks.rotation.successor.pod_constraints import is_known_to_karpenter
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
+from hooks.rotation.successor.requirements import labels_satisfy
+
+_PLACES: Final = frozenset({names.ZONE_LABEL, names.CAPACITY_TYPE_LABEL, names.NODEPOOL_LABEL})
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,17 +36,25 @@ class SpreadRules:
     """The topology keys, such as the zone, in which the successor must match the old node."""
 
 
-def spread_rules(pool: Pool, pods: Sequence[Pod]) -> SpreadRules:
+def spread_rules(pool: Pool, old: Node, pods: Sequence[Pod]) -> SpreadRules:
     """Return the rules that keep the preferred spread of ``pods``, which are all Pods on the old node."""
     terms = dict.fromkeys(term for _, term in _preferences_by_hostname(pods))
-    keys: set[str] = set()
-    for pod in reschedulable_pods(pods):
-        keys.update(term.topology_key for term in pod.preferred_spread)
-    keys.discard(names.HOSTNAME_LABEL)
+    keys = {key for pod in reschedulable_pods(pods) for key in preferred_keys(pod, old)}
     # A Pod that stays in its zone leaves the spread as it is, however many replicas and zones there are.
     # Karpenter would provision no node for a label that it does not know.
     known_keys = [key for key in sorted(keys) if is_known_to_karpenter(key, pool.requirements)]
     return SpreadRules(tuple(terms), tuple(known_keys))
+
+
+def preferred_keys(pod: Pod, old: Node) -> Iterator[str]:
+    """Yield the node labels, such as the zone, for which the Pod prefers the value that ``old`` has."""
+    for term in pod.preferred_spread:
+        if term.topology_key != names.HOSTNAME_LABEL:
+            yield term.topology_key
+    for rule in pod.preferred_labels:
+        # To keep a label of the instance type would leave Karpenter too little choice.
+        if rule.key in _PLACES and rule.key in old.labels and labels_satisfy(rule, old.labels):
+            yield rule.key
 
 
 def unwanted_neighbour(pods: Sequence[Pod], host_pods: Sequence[Pod]) -> tuple[Pod, Pod] | None:

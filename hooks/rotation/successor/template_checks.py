@@ -19,6 +19,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod, Toleration
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.selectors import Requirement
+from hooks.rotation.successor.minimum_size import CPU_LABEL_SUFFIXES
 from hooks.rotation.successor.node_fit import pods_without_partner
 from hooks.rotation.successor.placeholder_size import (
     expected_daemon_pods,
@@ -43,7 +44,6 @@ from hooks.rotation.successor.requirements import (
 )
 
 ROUNDS_ADVICE: Final = "or set strategy: MoveFirst, which moves the Pods to several smaller nodes"
-_CPU_LABEL_SUFFIXES: Final = ("/instance-cpu", "/sku-cpu")
 
 
 def cpu_count_range(pool: Pool) -> tuple[int | None, int | None]:
@@ -52,7 +52,7 @@ def cpu_count_range(pool: Pool) -> tuple[int | None, int | None]:
     Either is None if the template sets no such bound.
     """
     return integer_bounds(
-        rule for rule in pool.requirements if rule.key.endswith(_CPU_LABEL_SUFFIXES)
+        rule for rule in pool.requirements if rule.key.endswith(CPU_LABEL_SUFFIXES)
     )
 
 

@@ -398,10 +398,9 @@ def test_a_fatal_finding_hides_no_other_setting() -> None:
             replace(WORKED, required=("kubernetes.io/arch",)),
             POOL,
             "ZoneNotReplicated",
-            "surge.matchNodeRequirements.required does not list topology.kubernetes.io/zone. A "
-            "successor may be provisioned in another zone, where Pods with zonal volumes "
-            "cannot start. Add that label to surge.matchNodeRequirements.required.",
-            id="zone not required",
+            "surge.matchNodeRequirements.required does not list topology.kubernetes.io/zone. A Pod "
+            "keeps its zone only for a PersistentVolume, a topology spread or an affinity, and cannot go "
+            "back if it fails in another zone. Add that label, or set strategy: MoveFirst.",
         ),
         pytest.param(
             WORKED,

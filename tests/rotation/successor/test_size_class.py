@@ -8,7 +8,7 @@ import pytest
 
 from hooks import names
 from hooks.rotation.model.nodes import Node
-from hooks.rotation.model.pods import Container, Pod
+from hooks.rotation.model.pods import Container, Pod, Volume
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.size_class import may_take_each_others_node, size_class
@@ -50,6 +50,8 @@ def test_the_size_doubles_as_instance_sizes_do(pods: list[Pod], expected: str) -
 def test_any_zone_will_do_if_the_policy_does_not_require_the_old_one() -> None:
     policy = Policy("api", Selector(), (), required=())
     assert size_class(policy, claim("old"), NODE, []) == "* cpu=1,memory=1"
+    with_volume = pod("db-0", volumes=(Volume("data"),))
+    assert size_class(policy, claim("old"), NODE, [with_volume]) == "eu-1a cpu=1,memory=1"
 
 
 @pytest.mark.parametrize(
@@ -59,10 +61,10 @@ def test_any_zone_will_do_if_the_policy_does_not_require_the_old_one() -> None:
         ("eu-1a cpu=4", True),
         ("eu-1b cpu=4", False),
         ("* cpu=4", True),
-        ("* cpu=2", False),
+        ("* cpu=2", True),
     ],
 )
-def test_only_different_sizes_in_one_zone_can_take_each_others_node(
+def test_only_different_classes_in_one_zone_can_take_each_others_node(
     other: str, rivals: bool
 ) -> None:
     assert may_take_each_others_node("eu-1a cpu=2", other) is rivals

@@ -8,6 +8,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.core import parse_pod
+from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.pods import Pod, PodTerm
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.successor.spread import SpreadRules, spread_rules, unwanted_neighbour
@@ -39,7 +40,9 @@ def test_preferences_are_parsed(spec: dict[str, object], expected: tuple[PodTerm
 
 
 def test_replicas_that_share_the_old_node_give_one_term() -> None:
-    assert spread_rules(pool(), [preferring(APART), preferring(APART)]) == SpreadRules((APART,))
+    assert spread_rules(pool(), Node("old"), [preferring(APART), preferring(APART)]) == SpreadRules(
+        (APART,)
+    )
 
 
 @pytest.mark.parametrize(
@@ -49,12 +52,17 @@ def test_replicas_that_share_the_old_node_give_one_term() -> None:
 def test_only_labels_that_karpenter_knows_are_kept(
     key: str, allowed: tuple[str, ...], kept: bool
 ) -> None:
-    rules = spread_rules(pool(*allowed), [preferring(replace(APART, topology_key=key))])
+    rules = spread_rules(
+        pool(*allowed), Node("old"), [preferring(replace(APART, topology_key=key))]
+    )
     assert rules == SpreadRules(same_labels=(key,) if kept else ())
 
 
 def test_the_preference_of_a_pod_that_does_not_move_is_ignored() -> None:
-    assert spread_rules(pool(), [replace(preferring(APART), phase="Succeeded")]) == SpreadRules()
+    assert (
+        spread_rules(pool(), Node("old"), [replace(preferring(APART), phase="Succeeded")])
+        == SpreadRules()
+    )
 
 
 @pytest.mark.parametrize(
@@ -63,7 +71,7 @@ def test_the_preference_of_a_pod_that_does_not_move_is_ignored() -> None:
 def test_a_preference_that_no_new_node_meets_is_ignored(on_every_node: Pod) -> None:
     by_team = replace(APART, namespaces=(), namespace_selector=Selector((("team", "a"),)))
     pods = [preferring(APART, by_team), replace(on_every_node, labels={"app": "db"})]
-    assert spread_rules(pool(), pods) == SpreadRules()
+    assert spread_rules(pool(), Node("old"), pods) == SpreadRules()
 
 
 @pytest.mark.parametrize(

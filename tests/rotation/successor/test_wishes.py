@@ -239,10 +239,6 @@ def test_more_than_the_pods_need_is_asked_for_only_while_it_may_be_had() -> None
     assert built(1, AvoidReason.SMALL, failures=1).requests == most
 
 
-def test_many_small_pods_prefer_the_old_instance_type() -> None:
-    assert [TYPE in str(built(n).manifest["spec"]["affinity"]) for n in (8, 9)] == [False, True]
-
-
 @pytest.mark.parametrize(
     ("spec", "driver"),
     [
