@@ -19,6 +19,7 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.policy.calendar import MIN_OPEN_TIME, Calendar, calendar_of
 from hooks.rotation.policy.schedule import (
+    backoff,
     compute_schedule,
     deadline,
     drift_deadline,
@@ -112,11 +113,17 @@ class Timetable:
                     )
         shortened = (self.cut_short(claim, wait) for wait in waits)
         longest = max(shortened, key=lambda wait: wait.until, default=NO_WAIT)
-        # After the last start, each look for a repaired image would end and repeat the page for the expiry.
-        looks = [wait for wait in waits if wait.awaits_unseen_repair]
-        if looks and longest.until > last_start(self.policy, claim):
-            return max((longest, *looks), key=lambda wait: wait.until)
-        return longest
+        if not self.nodepool_waits or longest.until <= last_start(self.policy, claim):
+            return longest
+        # After the last start, each look for a newer image would end and repeat the page for the expiry.
+        whole = (
+            wait
+            for wait in self.nodepool_waits
+            if wait.scope is Scope.NODEPOOL
+            and wait.points_to is Cause.REVISION
+            and wait.returns[-1].revision_gone is not None
+        )
+        return max((longest, *whole), key=lambda wait: wait.until)
 
     def cut_short(self, claim: Claim, wait: Wait) -> Wait:
         """Return the wait so that it outlasts neither the node's last window nor its drift deadline."""
@@ -127,23 +134,34 @@ class Timetable:
         is_owed = bool(wait.returns) and wait.returns[-1].at < overdue
         if is_owed and wait.points_to is not Cause.REVISION:
             limit = min(limit, overdue)
-        limit = min(limit, self._looks_for_newer_revision(claim, wait))
+        wait = self._ended_by_look_for_newer_image(claim, wait)
         return replace(wait, until=min(wait.until, max(wait.earliest, limit)))
 
-    def _looks_for_newer_revision(self, claim: Claim, wait: Wait) -> datetime:
-        """Return when the node launches a successor to see whether a failed revision is still current.
+    def _ended_by_look_for_newer_image(self, claim: Claim, wait: Wait) -> Wait:
+        """Return the wait so that it ends when the node launches a successor to look for a newer image.
 
-        Without a node of that revision, nothing else shows a new image. If the successor has the same
+        Without a node of the failed revision, nothing else shows a new image. If the successor has the same
         revision, the wait is back, and cancels the attempt before any Pod is moved.
         """
         latest = wait.returns[-1] if wait.returns else None
-        if latest is None or latest.revision_gone is None or latest.is_own_fault:
-            return NEVER
+        # A remaining node shows a newer image by its drift.
+        if latest is None or latest.revision_gone is None:
+            return wait
+        # In its last window, a node looks after each back-off, because the return has paged a person. The
+        # forceful fallback would launch no successor.
+        if wait.points_to is Cause.REVISION and not self.policy.fallback:
+            pause = max(backoff(self.policy, 1), self.policy.ready_timeout)
+            after_pause = add_clamped(latest.revision_gone, pause)
+            wait = replace(wait, earliest=min(wait.earliest, after_pause))
+        if latest.is_own_fault:
+            return wait
         # Only the waits that are known without the node's Pods can cancel its attempt.
         is_cancelled = wait.scope is Scope.REVISION or self.pool.returns.of_claim(claim.name)
         if not is_cancelled or latest not in self.pool.returns.moves:
-            return NEVER
-        return self.calendar.window_over(latest.revision_gone)
+            return wait
+        # Before its last window, a node looks once in each window.
+        next_look = max(wait.earliest, self.calendar.window_over(latest.revision_gone))
+        return replace(wait, until=min(wait.until, next_look))
 
     def due_at(self, claim: Claim, now: datetime) -> datetime:
         """Return the time from which the node is due for its age, or NEVER."""

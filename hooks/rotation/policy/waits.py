@@ -13,7 +13,7 @@ from enum import Enum, auto
 from typing import Final, TypeAlias
 
 from hooks.rotation.model.blame import blame, returns_against_the_revision, witnesses_of
-from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
+from hooks.rotation.model.durations import ALWAYS, add_clamped
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -55,12 +55,6 @@ class Wait:
     returns: Sequence[Return] = ()
     """The returns that the wait follows, oldest first."""
     points_to: Cause = Cause.UNKNOWN
-
-    @property
-    def awaits_unseen_repair(self) -> bool:
-        """Whether the rest of a window waits for a faulty revision of which no node is left."""
-        is_for_revision = self.scope is Scope.NODEPOOL and self.points_to is Cause.REVISION
-        return is_for_revision and self.returns[-1].revision_gone is not None
 
 
 NO_WAIT: Final = Wait()
@@ -114,7 +108,7 @@ def waits_of_the_nodepool(policy: Policy, window_over: WindowOver, pool: Pool) -
     if against := returns_against_the_revision(pool.returns):
         # A second move in the same window would meet the same revision.
         until = window_over(against[-1].at)
-        earliest = min(until, _next_look_for_a_repair(policy, against[-1]))
+        earliest = until
         yield Wait(Scope.NODEPOOL, until, earliest, against, Cause.REVISION)
         if leave_no_doubt(against, policy.safety):
             until = _next_week(window_over, against[-1].at)
@@ -133,17 +127,6 @@ def waits_of_the_nodepool(policy: Policy, window_over: WindowOver, pool: Pool) -
         # The forceful fallback would meet the same trouble without a way back.
         earliest = until if policy.fallback else min(earliest, until)
         yield Wait(Scope.NODEPOOL, until, earliest, returns, cause)
-
-
-def _next_look_for_a_repair(policy: Policy, latest: Return) -> datetime:
-    """Return when a node in its last window launches a successor to see whether the image is repaired.
-
-    The return has paged a person. If the successor has the same revision, no Pod is moved.
-    """
-    # A remaining node shows a repair by its drift. The forceful fallback would launch no successor.
-    if latest.revision_gone is None or policy.fallback:
-        return NEVER
-    return add_clamped(latest.revision_gone, max(backoff(policy, 1), policy.ready_timeout))
 
 
 def leave_no_doubt(against: Sequence[Return], safety: Safety) -> bool:
