@@ -15,12 +15,13 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.move.repairs import seen_from_another_pool
 from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.waits import Scope, returns_of_workloads
 from hooks.rotation.state.halt import name_image
-from hooks.rotation.state.workloads import workloads_on
+from hooks.rotation.state.workloads import other_pools, workloads_on
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,13 +114,17 @@ def returned_nodes_of(
     if not policy.move_first or not pool.returns.moves:
         return
     timetable = Timetable(policy, pool, now)
-    pools = [fleet.after_repairs(each, now) for each in fleet.pools()]
     for name in dict.fromkeys(each.claim for each in pool.returns.standing):
         claim = fleet.claim(name)
         if claim is None or claim.deleting:
             continue
         own = pool.returns.of_claim(name)
-        of_workloads = returns_of_workloads(pools, workloads_on(fleet, claim.node_name))
+        workloads = workloads_on(fleet, claim.node_name)
+        others = (
+            seen_from_another_pool(fleet, each, workloads, policy.safety, now)
+            for each in other_pools(fleet, pool)
+        )
+        of_workloads = returns_of_workloads((pool, *others), workloads)
         wait = timetable.next_attempt(claim, of_workloads)
         opens = timetable.calendar.first_open(max(now, wait.until))
         expiry = deadline(claim)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import datetime
 
 from hooks import names
@@ -10,12 +9,11 @@ from hooks.rotation.checks.candidate import Candidate, PoolSituation
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.moves import Return
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.move.repairs import without_repairs
+from hooks.rotation.move.repairs import seen_from_another_pool
 from hooks.rotation.move.wording import EVIDENCE_OF_RETURNS, describe_next_attempt, return_advice
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.policy.waits import Scope, Wait, returns_of_workloads
@@ -70,19 +68,14 @@ def has_failed_before(candidate: Candidate) -> bool:
 def _returns_of_workloads(candidate: Candidate) -> list[list[Return]]:
     if not candidate.situation.policy.move_first or not candidate.workloads:
         return []
-    others = (_after_repairs(candidate, pool) for pool in candidate.reservations.other_pools)
-    return returns_of_workloads((candidate.situation.pool, *others), candidate.workloads)
-
-
-def _after_repairs(candidate: Candidate, other: Pool) -> Pool:
-    """Return another NodePool without the node's repaired workloads. Its own window may be days away."""
-    failures = (failure for each in other.returns.standing for failure in each.failures)
-    shared = {each.workload for each in failures if each.key in candidate.workloads}
-    if not shared:
-        return other
     own = candidate.situation
-    returns = without_repairs(candidate.reader, other, (), own.policy.safety, own.now, only=shared)
-    return replace(other, returns=returns)
+    others = (
+        seen_from_another_pool(
+            candidate.reader, pool, candidate.workloads, own.policy.safety, own.now
+        )
+        for pool in candidate.reservations.other_pools
+    )
+    return returns_of_workloads((own.pool, *others), candidate.workloads)
 
 
 def _is_over(wait: Wait, claim: Claim, now: datetime) -> bool:

@@ -59,6 +59,20 @@ def without_repairs(
     return Returns(tuple(kept))
 
 
+def seen_from_another_pool(
+    reader: Reader, pool: Pool, workloads: Container[str], safety: Safety, now: datetime
+) -> Pool:
+    """Return the NodePool without the repairs that a node of another NodePool sees in its ``workloads``.
+
+    That node looks for itself, because the window in which ``pool`` looks may be days away.
+    """
+    failures = (failure for each in pool.returns.standing for failure in each.failures)
+    shared = {each.workload for each in failures if each.key in workloads}
+    if not shared:
+        return pool
+    return replace(pool, returns=without_repairs(reader, pool, (), safety, now, only=shared))
+
+
 def _is_repaired(
     reader: Reader,
     entry: Return,
