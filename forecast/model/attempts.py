@@ -117,9 +117,10 @@ class AttemptPredictor:
         """Return when a rotation ends that keeps its old node. A stopped move awaits its moved Pods first."""
         now = self._forecast_start
         move = rotation.move
-        if terms is None or move is None or move.returned is not None or rotation.is_stopping:
+        if terms is None or move is None or rotation.is_stopping:
             return now
-        end = end_of_stopped_move(terms, now)
+        # The return of a move that is still failing lies in the future.
+        end = move.returned or end_of_stopped_move(terms, now)
         return max(min(end, node.deadline or end), now)
 
     def _continue_surge(

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from forecast.model.attempts import TICK
 from forecast.model.drain_effects import DrainEffect, effects_of, extra_node_time
 from forecast.model.drains import Drain, busiest_moment, drains_of
+from forecast.model.failing_moves import awaited_pods
 from forecast.model.fleet import Fleet
 from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import expected_end
 from forecast.model.moves import Outage, PodMove, moves_of, outages_of, tied_moves
 from forecast.model.plan import Plan, PoolPlan
-from forecast.model.replicas import Replicas, replicas_of
+from forecast.model.replicas import Replica, Replicas, replicas_of
 from forecast.model.simulated_node import SimulatedNode
 from forecast.model.working_hours import WorkingHours
 from hooks.rotation.model.durations import NEVER
@@ -96,6 +98,8 @@ class Comparison(NamedTuple):
     protections: Mapping[Workload, Protection]
     # Karpenter's drains with the graceful drain. Set only if the input has no RotationPolicy.
     drain_only: Side | None = None
+    # The Pods that the plan counts as Ready, because a move waits for them before it evicts another replica.
+    awaited: frozenset[str] = frozenset()
 
     @property
     def expected(self) -> Side:
@@ -154,7 +158,9 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         if not workload.finite and (tie := fleet.tie_of([r.pod for r in pods if r.pod.ready]))
     }
 
-    def side(pools: Sequence[PoolPlan], protected: Mapping[Workload, Protection]) -> Side:
+    def side(
+        pools: Sequence[PoolPlan], replicas: Replicas, protected: Mapping[Workload, Protection]
+    ) -> Side:
         drains = [d for p in pools for d in drains_of(p.lives, alone, policies.get(p.pool.name))]
         drains.sort(key=lambda drain: drain.start)
         moves = _moves(drains, replicas, protected, ties)
@@ -179,13 +185,40 @@ def compare(fleet: Fleet, plan: Plan, alone: Plan) -> Comparison:
         names = (each.pool.name for each in pools)
         return _measure(names, _Course(drains, outages, moves, effects, times), hours)
 
-    result = Comparison(hours, side(alone.pools, {}), None, replicas, ends, ties, protections)
+    result = Comparison(
+        hours, side(alone.pools, replicas, {}), None, replicas, ends, ties, protections
+    )
     if fleet.policies:
         pools = [governed.get(each.pool.name, each) for each in alone.pools]
-        return result._replace(planned=side(pools, protections))
+        awaited = _awaited_by_moves(fleet, plan)
+        planned = side(pools, _with_ready_pods(replicas, awaited), protections)
+        return result._replace(planned=planned, awaited=awaited)
     return result._replace(
-        drain_only=side(alone.pools, protections) if fleet.graceful_drain else None
+        drain_only=side(alone.pools, replicas, protections) if fleet.graceful_drain else None
     )
+
+
+def _awaited_by_moves(fleet: Fleet, plan: Plan) -> frozenset[str]:
+    keys: set[str] = set()
+    for pool in plan.pools:
+        if pool.policy is None:
+            continue
+        for life in pool.lives:
+            # Neither an expiry nor a drain without a move waits for a new Pod.
+            if life.generation or life.rotation is None or life.rotation.move is None:
+                continue
+            keys |= awaited_pods(fleet, pool.policy, fleet.claims[life.origin], plan.now)
+    return frozenset(keys)
+
+
+def _with_ready_pods(replicas: Replicas, keys: Container[str]) -> Replicas:
+    def once_started(replica: Replica) -> Replica:
+        if replica.pod.key not in keys:
+            return replica
+        pod = replace(replica.pod, phase="Running", conditions=(("Ready", "True", ""),))
+        return replica._replace(pod=pod)
+
+    return {workload: list(map(once_started, own)) for workload, own in replicas.items()}
 
 
 def _moves(

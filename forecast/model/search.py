@@ -227,7 +227,8 @@ class _Candidate(Candidate):
             # The choice of the canary depends on which workloads have all their Ready Pods on the node.
             counted = count_before_drain(self.reader, self.claim.node_name, now)
             ready = {each.identity: each.ready for each in counted}
-            moved = tuple(each._replace(ready=ready.get(each.identity, 0)) for each in moved)
+            # A successor has the load of its old node, even if the only Ready Pod is still there.
+            moved = tuple(each._replace(ready=ready.get(each.identity, 1)) for each in moved)
         surge = self.mode is Mode.SURGE
         return (
             VerificationRecord(self.claim.name, now, moved, surge=surge, canary=canary)

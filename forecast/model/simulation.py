@@ -20,6 +20,7 @@ from forecast.model.event_queue import (
     ForecastTooLarge,
     ProgressCallback,
 )
+from forecast.model.failing_moves import with_expected_returns
 from forecast.model.fleet import Fleet
 from forecast.model.pool_model import World
 from forecast.model.pool_simulator import PoolSimulator
@@ -81,7 +82,8 @@ def simulate(
             nodes = lives.begin(nodes)
         else:
             _hide_repairs_until_next_window(state, policy, world)
-            nodes = PoolSimulator(state.obs, policy, state.evidence, assumed, world).begin(nodes)
+            obs = with_expected_returns(state.fleet, policy, state.obs)
+            nodes = PoolSimulator(obs, policy, state.evidence, assumed, world).begin(nodes)
         nodes_by_pool[state.obs.pool.name] = nodes
     add_pausing_pools(world.karpenter, [(s.obs.pool, s.obs.claims) for s in initial_states])
     events.run(until, progress)

@@ -144,6 +144,8 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
         )
     if not ready:
         return f"has no Ready Pod now.{count}"
+    if side is report.comparison.planned:
+        ready += sum(replica.pod.key in report.comparison.awaited for replica in replicas)
     if not outages:
         return _availability(report, workload, ready - most_pods_away(moves), scope) + count
     first = parts.when(report, outages[0].start, outages[0].pool)
