@@ -89,6 +89,10 @@ spec:
                   messageExpression: "'maxAge (' + self.maxAge + ') cannot be combined with a fixed ageThreshold (' + self.ageThreshold + '). Set ageThreshold to calendar, or remove maxAge'"
                   fieldPath: .maxAge
                   reason: FieldValueInvalid
+                - rule: "!has(self.surge) || !has(self.surge.successorNodePools) || (has(self.strategy) && self.strategy == 'MoveFirst')"
+                  message: surge.successorNodePools does not work with the strategies Surge and Recreate. Set strategy to MoveFirst, or remove successorNodePools
+                  fieldPath: .surge
+                  reason: FieldValueInvalid
               properties:
                 nodePoolSelector:
                   description: >-
@@ -447,6 +451,64 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
                           message: retryBackoff must be a duration greater than zero, such as 30m
+                    successorNodePools:
+                      description: >-
+                        Selects the NodePools among which Karpenter chooses the successor by its own weights.
+                        An empty selector ({}) selects all NodePools. A halted or frozen NodePool is never
+                        chosen. The field needs strategy MoveFirst. If it is unset, or selects no NodePool
+                        that can run the Pods, the successor is in the old node's NodePool.
+                      type: object
+                      properties:
+                        matchLabels:
+                          description: >-
+                            The labels that a NodePool must have in order to be selected.
+                          type: object
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                          x-kubernetes-validations:
+                            - rule: self.all(key, size(key) <= 317 && key.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                              message: every key in matchLabels must be a valid label key, such as example.com/team
+                        matchExpressions:
+                          description: >-
+                            The label requirements that a NodePool must meet in order to be
+                            selected. All entries must match.
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required: [key, operator]
+                            properties:
+                              key:
+                                description: The key of the label that the requirement applies to.
+                                type: string
+                                maxLength: 317
+                                pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                              operator:
+                                description: >-
+                                  The operator that compares the label with the values. It is In, NotIn,
+                                  Exists or DoesNotExist.
+                                type: string
+                                enum: [In, NotIn, Exists, DoesNotExist]
+                              values:
+                                description: >-
+                                  The label values to compare with. The operators In and NotIn need at least
+                                  one value. For Exists and DoesNotExist, the list must be empty or omitted.
+                                type: array
+                                maxItems: 64
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: string
+                                  maxLength: 63
+                                  pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                            x-kubernetes-validations:
+                              - rule: (has(self.values) && size(self.values) > 0) == (self.operator in ['In', 'NotIn'])
+                                message: values must not be empty for the operators In and NotIn, and must be empty for Exists and DoesNotExist
+                                fieldPath: .values
+                                reason: FieldValueInvalid
                     matchNodeRequirements:
                       description: >-
                         Specifies which of the old node's labels, such as the zone, the successor

@@ -6,7 +6,7 @@ This module combines the calls in :mod:`hooks.cluster.verbs` with the parsers in
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -42,7 +42,7 @@ from hooks.protocol.core import (
     parse_pod,
     parse_pod_leniently,
 )
-from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.karpenter import parse_listed_nodeclaim, parse_nodeclaim, parse_nodepool
 from hooks.protocol.pod_events import parse_pod_events
 from hooks.protocol.policy import parse_policy
 from hooks.protocol.services import parse_endpoint_nodes, parse_service
@@ -57,6 +57,7 @@ from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import OtherPool
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, PodEvent, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT
@@ -186,6 +187,26 @@ class ApiReader:
         """Return all NodePools in the cluster."""
         return self._list(
             parse_nodepool, "a NodePool", ListQuery(resources.NODEPOOLS, WHOLE_LIST_LIMIT)
+        )
+
+    def with_objects(self, pools: Sequence[Pool]) -> tuple[OtherPool, ...]:
+        """Return the NodePools with their NodeClaims, and the Nodes that noderotation has labelled."""
+        if not pools:
+            return ()
+        in_pools = f"{names.NODEPOOL_LABEL} in ({','.join(pool.name for pool in pools)})"
+        query = ListQuery(resources.NODECLAIMS, WHOLE_LIST_LIMIT, labels=in_pools)
+        claims = self._list(parse_listed_nodeclaim, "a NodeClaim", query)
+        nodes: dict[str, Node] = {}
+        for label in (names.SURGE_FOR, names.CLOSED):
+            query = ListQuery(resources.NODES, WHOLE_LIST_LIMIT, labels=f"{in_pools},{label}")
+            nodes |= {node.name: node for node in self._list(parse_node, "a Node", query)}
+        return tuple(
+            OtherPool(
+                pool,
+                tuple(claim for claim in claims if claim.pool == pool.name),
+                tuple(node for node in nodes.values() if node.pool == pool.name),
+            )
+            for pool in pools
         )
 
     def policies(self) -> tuple[Policy | InvalidPolicy, ...]:

@@ -29,17 +29,21 @@ def customize(body: bytes) -> bytes:
     The same NodePool selector always gives identical bytes. Raise ShapeError if the request contains no
     RotationPolicy.
     """
-    pools: dict[str, object] = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}
-    label_selector = _label_selector(parse_policy_customize(body))
-    # If the selector is invalid, or Metacontroller would reject it, select all NodePools so that the
-    # policy still gets a status.
-    if label_selector:
-        pools["labelSelector"] = label_selector
     policies = {
         "apiVersion": f"{names.POLICY_GROUP}/{names.POLICY_VERSION}",
         "resource": "rotationpolicies",
     }
-    return json.dumps({"relatedResources": [policies, pools]}, separators=(",", ":")).encode()
+    rules = [policies, *map(_nodepool_rule, parse_policy_customize(body))]
+    return json.dumps({"relatedResources": rules}, separators=(",", ":")).encode()
+
+
+def _nodepool_rule(selector: Selector | None) -> dict[str, object]:
+    rule: dict[str, object] = {"apiVersion": "karpenter.sh/v1", "resource": "nodepools"}
+    # If the selector is invalid, or Metacontroller would reject it, select all NodePools so that the
+    # policy still gets a status.
+    if label_selector := _label_selector(selector):
+        rule["labelSelector"] = label_selector
+    return rule
 
 
 def _label_selector(selector: Selector | None) -> dict[str, object]:

@@ -106,12 +106,17 @@ def parse_nodepool(value: object) -> Pool:
     return pool_from(from_object(PoolShape, value))
 
 
+def parse_listed_nodeclaim(value: object) -> Claim:
+    """Parse only those fields of a NodeClaim that a sync also reads from its request."""
+    return claim_from(from_object(ClaimShape, value))
+
+
 def parse_nodeclaim(value: object) -> Claim:
     """Parse a NodeClaim, including its requirements, capacity, allocatable resources and conditions.
 
     Raises ShapeError if ``value`` is not a valid NodeClaim.
     """
-    claim = claim_from(from_object(ClaimShape, value))
+    claim = parse_listed_nodeclaim(value)
     details = from_object(ClaimDetails, value)
     spec, status = details.get("spec") or {}, details.get("status") or {}
     allocatable = status.get("allocatable")

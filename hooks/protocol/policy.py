@@ -182,6 +182,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
     surge, recreate = spec.surge, spec.strategy == "Recreate"
     safety = _safety(spec.safety or SafetySpec())
     drift = spec.drift or DriftSpec()
+    successor_pools = surge.successor_node_pools
     return Policy(
         name=name,
         selector=_selector(spec.node_pool_selector),
@@ -206,6 +207,7 @@ def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Pol
         retry_backoff=parse_duration(surge.retry_backoff),
         required=tuple(surge.match_node_requirements.required),
         preferred=tuple(surge.match_node_requirements.preferred),
+        successor_pools=None if successor_pools is None else _selector(successor_pools),
         fallback=surge.forceful_fallback.enabled,
         cordon=None if surge.cordon is None else Cordon(surge.cordon),
         parallelism=1 if recreate else surge.parallelism or 1,

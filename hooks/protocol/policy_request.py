@@ -133,12 +133,15 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
     )
 
 
-def parse_policy_customize(body: bytes) -> Selector | None:
-    """Return the policy's NodePool selector from the body of a request to ``/customize/rotationpolicy``.
+def parse_policy_customize(body: bytes) -> list[Selector | None]:
+    """Return the policy's NodePool selectors from the body of a request to ``/customize/rotationpolicy``.
 
-    Return None if the selector is missing or invalid.
+    A ``nodePoolSelector`` that is missing or invalid is None.
     """
-    return parse_policy(from_bytes(_CUSTOMIZE, body)["parent"]).selector
+    policy = parse_policy(from_bytes(_CUSTOMIZE, body)["parent"])
+    if isinstance(policy, Policy) and policy.successor_pools is not None:
+        return [policy.selector, policy.successor_pools]
+    return [policy.selector]
 
 
 def _previous_condition(status: ParentStatus | None, kind: str) -> PreviousCondition | None:

@@ -216,6 +216,7 @@ class Surge(PolicyModel):
     match_node_requirements: MatchNodeRequirements = Field(
         default=MatchNodeRequirements.model_construct(), alias="matchNodeRequirements"
     )
+    successor_node_pools: LabelSelector | None = Field(default=None, alias="successorNodePools")
     forceful_fallback: ForcefulFallback = Field(
         default=ForcefulFallback.model_construct(), alias="forcefulFallback"
     )
@@ -347,3 +348,15 @@ class PolicySpec(PolicyModel):
                 " ageThreshold to calendar, or remove maxAge",
             )
         return max_age
+
+    @field_validator("surge")
+    @classmethod
+    def _check_other_nodepools_have_a_way_back(cls, surge: Surge, info: ValidationInfo) -> Surge:
+        strategy = info.data.get("strategy", "MoveFirst") or "Surge"
+        if surge.successor_node_pools is not None and strategy != "MoveFirst":
+            raise PydanticCustomError(
+                "empty",
+                f"has successorNodePools, which does not work with the strategy {strategy}. Set strategy"
+                " to MoveFirst, or remove successorNodePools",
+            )
+        return surge

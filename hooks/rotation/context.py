@@ -28,6 +28,7 @@ from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import fatal_pull
 from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_rounds
 from hooks.rotation.checks.start import pool_blocker, start_blocker
+from hooks.rotation.checks.successor_pools import choose_pools, open_pools
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
@@ -35,12 +36,13 @@ from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.parsed import Malformed
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import Cordon, Policy
-from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.policy import DEFAULT_POLICY, Cordon, Policy
+from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim, PatchClaim
 from hooks.rotation.policy.governance import Governance, resolve_governance
@@ -48,6 +50,7 @@ from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
+from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
@@ -82,8 +85,14 @@ class View:
         return None if policy is None else Governed(self.obs, policy)
 
     @lazy
+    def successor_pools(self) -> frozenset[str]:
+        """The names of the NodePools to whose nodes this NodePool's rotations may move Pods now."""
+        policy = self.governance.policy or DEFAULT_POLICY
+        return open_pools(self.reader, policy, self.obs.policies, self.now) | {self.pool.name}
+
+    @lazy
     def _claims_by_name(self) -> Mapping[str, Claim]:
-        return {claim.name: claim for claim in self.obs.claims}
+        return {claim.name: claim for claim in self.obs.all_claims}
 
     def claim_named(self, name: str | None) -> Claim | None:
         """Return the NodeClaim with this name from the sync request, or None if the request has none."""
@@ -129,12 +138,12 @@ class View:
 
         The request contains only the Nodes that noderotation has closed, or labeled as part of a rotation.
         """
-        return next((node for node in self.obs.nodes if node.name == name), None)
+        return next((node for node in self.obs.all_nodes if node.name == name), None)
 
     def claim_of(self, host: Node) -> Claim | None:
         """Return the NodeClaim of the Node ``host``, or None if the sync request does not contain it."""
         owner = self.claim_named(host.owner_claim)
-        return owner or next((c for c in self.obs.claims if c.node_name == host.name), None)
+        return owner or next((c for c in self.obs.all_claims if c.node_name == host.name), None)
 
     @lazy
     def strays(self) -> Upkeep:
@@ -343,7 +352,7 @@ class GovernedRotation(Rotation):
     def not_up_reason(self) -> Reason | None:
         """The reason why the placeholder Pod is not running on a healthy new node yet, or None if it is."""
         # Unlike not_ready_reason, this does not check whether the old node's Pods can move there.
-        return surge_ready(self.reader, self.pool.name, self.claim, self.successor)
+        return surge_ready(self.reader, self.view.successor_pools, self.claim, self.successor)
 
     @lazy
     def _pre_delete_objection(self) -> Objection | None:
@@ -382,6 +391,14 @@ class GovernedRotation(Rotation):
             self.reader, self.pool, self.lane, self.view.obs.policies, self.now
         )
         return tuple(other for other in reservations if other.workloads & self.lane.workloads)
+
+    def pool_for_successor(self, own: Pool, node: Node) -> Pool:
+        """Return the NodePools that may provide the successor of the old Node, merged into ``own``."""
+        if self.policy.successor_pools is None:
+            return own
+        pods = pods_with_volumes(self.reader, node.name)
+        choice = choose_pools(self.view.obs, self.reader, self.policy, self.claim, node, pods)
+        return merge_pools(own, choice)
 
     @lazy
     def pods_to_move(self) -> list[Pod]:

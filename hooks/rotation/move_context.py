@@ -268,7 +268,9 @@ class MovingRotation(GovernedRotation):
 
     @property
     def _lost_successor(self) -> Reason | None:
-        return successor_refusal(self.reader, self.pool.name, self.claim, self.move.successor)
+        return successor_refusal(
+            self.reader, self.view.successor_pools, self.claim, self.move.successor
+        )
 
     def _end_of_window(self) -> Ending | None:
         recently = self.now - OVERTIME

@@ -11,6 +11,7 @@ from typing import Final
 
 from hooks.cluster.lists import SharedLists
 from hooks.cluster.reader import ApiReader
+from hooks.rotation.checks.other_pools import pools_to_read
 from hooks.rotation.context import stop
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.holds import RunQueries
@@ -27,6 +28,15 @@ MAX_DELETE_DECISIONS: Final = 10
 
 The other lanes lose no time: the response causes the next sync, and a sync deletes only one node anyway.
 """
+
+
+def with_other_pools(lanes: Sequence[Observation], reader: ApiReader) -> Sequence[Observation]:
+    """Return the lanes with the objects of the other NodePools that provide their successors."""
+    pools = pools_to_read(lanes[0], reader.pools)
+    if pools is None:
+        return lanes
+    others = reader.with_objects(pools)
+    return [replace(lane, other_pools=others) for lane in lanes]
 
 
 def decide_lane(

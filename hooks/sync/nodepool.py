@@ -36,7 +36,7 @@ from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.rotation.steps.refusal import is_essential, respond_to_refusals
 from hooks.settings import Settings
-from hooks.sync.deciding import decide_lane, stop_remaining_lanes
+from hooks.sync.deciding import decide_lane, stop_remaining_lanes, with_other_pools
 from hooks.sync.examined import ExaminedCache
 from hooks.sync.hold_queries import HoldQueries
 from hooks.sync.observe import observe_request
@@ -108,6 +108,7 @@ class NodePoolSync:
         """Advance each rotation of a NodePool in turn, and return one decision for each."""
         decisions = list[Decision]()
         shared = SharedLists()
+        lanes = with_other_pools(lanes, ApiReader(api, self.settings.namespace, shared=shared))
         all_lanes_synced = True
         for lane in lanes:
             try:

@@ -27,6 +27,7 @@ TITLES: Final[dict[str, str]] = {
     ObjectCode.SETTING_IGNORED: "A setting of the RotationPolicy has no effect",
     ObjectCode.CAPACITY_TYPE_KEPT: "On-demand nodes never return to spot",
     ObjectCode.NODEPOOL_KEPT: "Pods never return to the preferred NodePool",
+    ObjectCode.NO_SUCCESSOR_NODEPOOL: "surge.successorNodePools selects no usable NodePool",
     Code.NO_WINDOWS: "The maintenance windows never open",
     Code.K_BELOW_ONE: "minRotationChances is less than 1",
     Code.A_NON_POSITIVE: "expireAfter is too short for the maintenance windows",

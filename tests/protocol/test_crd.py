@@ -184,14 +184,14 @@ def test_an_invalid_policy_passes_the_schema(case: Case) -> None:
 
 
 RULES = {
-    where: rule
+    where + rule.get("fieldPath", ""): rule
     for where, (part, _) in PARTS.items()
     for rule in part.get("x-kubernetes-validations", ())
 }
 
 
 def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
-    assert {where + rule.get("fieldPath", "") for where, rule in RULES.items()} == {
+    assert set(RULES) == {
         "spec.nodePoolSelector.matchLabels",
         "spec.nodePoolSelector.matchExpressions[].values",
         "spec.maintenanceWindows[].end",
@@ -210,6 +210,9 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
         "spec.safety.canarySoak",
         "spec.prePull.timeout",
         "spec.surge.deregistrationDelay",
+        "spec.surge",
+        "spec.surge.successorNodePools.matchLabels",
+        "spec.surge.successorNodePools.matchExpressions[].values",
         "spec.jobs.closeBefore",
         "spec.jobs.maxClosedNodes",
         "spec.jobs.podSelector.matchLabels",
@@ -219,10 +222,9 @@ def test_rules_stand_where_the_hooks_check_more_than_bounds() -> None:
     }
 
 
-@pytest.mark.parametrize("where", RULES)
-def test_each_rule_has_a_policy_that_only_it_refuses_and_names_its_field(where: str) -> None:
-    rule = RULES[where]
-    field = where + rule.get("fieldPath", "")
+@pytest.mark.parametrize("field", RULES)
+def test_each_rule_has_a_policy_that_only_it_refuses_and_names_its_field(field: str) -> None:
+    rule = RULES[field]
     broken = {
         "".join(char for char in case.field if not char.isdigit())
         for case in refused("bad")

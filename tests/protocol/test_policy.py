@@ -91,6 +91,8 @@ def test_the_sample_says_the_defaults() -> None:
 def test_every_field_is_read() -> None:
     assert parse_policy(good()["everything"]) == Policy(
         name="everything",
+        move_first=True,
+        successor_pools=Selector((("workload", "api"),)),
         selector=Selector(
             match_labels=(("team.example.com/name", ""), ("workload", "api")),
             match_expressions=(

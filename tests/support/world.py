@@ -206,6 +206,7 @@ SURGE_FIELDS = {
     "provisioningEstimate",
     "retryBackoff",
     "matchNodeRequirements",
+    "successorNodePools",
     "forcefulFallback",
 }
 

@@ -44,7 +44,7 @@ def plan_verification(
         return None
     revision = expected_revision(obs) if successor is None else successor.revision
     soak = policy.safety.canary_soak
-    proven = proven_at(reader, obs.claims, revision, soak, obs.now, first=claim.name)
+    proven = proven_at(reader, obs.all_claims, revision, soak, obs.now, first=claim.name)
     unproven = proven is None or proven > obs.now
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)
@@ -59,6 +59,7 @@ def plan_verification(
         old=claim.revision,
         new=None if successor is None else revision,
         successor="" if successor is None else successor.node_name,
+        pool="" if successor is None or successor.pool == obs.pool.name else successor.pool,
         template=obs.pool.template_hash,
         surge=mode is Mode.SURGE,
         canary=canary,

@@ -20,6 +20,7 @@ from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_c
 from hooks.rotation.checks.drift_soak import rollout_blocker
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
+from hooks.rotation.checks.successor_pools import choose_pools
 from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
@@ -40,6 +41,7 @@ from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import loads_of
 from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.unrotatable import is_at_limit
 from hooks.rotation.policy.waits import Wait
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.lanes import other_rotating_claims
@@ -328,8 +330,19 @@ class Candidate:
     def _size_class(self) -> str:
         return size_class(self.situation.policy, self.claim, self.node, self.pods)
 
+    @lazy
+    def other_successor_pools(self) -> list[Pool]:
+        """The NodePools other than the node's own in which Karpenter may provision its successor."""
+        own = self.situation
+        if own.policy.successor_pools is None or not self.moves_first:
+            return []
+        choice = choose_pools(own.obs, self.reader, own.policy, self.claim, self.node, self.pods)
+        return [pool for pool in choice if pool.name != own.pool.name]
+
     def successor_problem(self) -> str | None:
-        """Return why no new node from the NodePool could run the Node's Pods, or None if one could."""
+        """Return why no new node could run the Node's Pods, or None if one could."""
+        if self.other_successor_pools:
+            return None
         pool = self.situation.pool
         claim = self.claim
         mode = self.mode
@@ -374,6 +387,8 @@ class Candidate:
 
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
         """Return the limits of the NodePool in ``obs``, such as "cpu", that the new node would exceed."""
+        if not all(map(is_at_limit, self.other_successor_pools)):
+            return ()
         in_its_place = self.mode is not Mode.SURGE
         return limits_blocking_successor(obs, self.reader, self.claim, in_its_place=in_its_place)
 

@@ -13,6 +13,8 @@ the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`.
 
 from __future__ import annotations
 
+from collections.abc import Set as AbstractSet
+
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
 from hooks.rotation.checks.move_checks import move_is_permitted
@@ -25,6 +27,7 @@ from hooks.rotation.checks.pool_checks import (
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection, read_claim_of_node
 from hooks.rotation.checks.retries import node_may_be_tried_again
 from hooks.rotation.checks.start import pool_blocker
+from hooks.rotation.checks.successor_pools import open_pools
 from hooks.rotation.model.lane import Lane, Mode
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodepool import Pool
@@ -49,11 +52,11 @@ def is_out_of_service(host: Node, claim: Claim | None) -> bool:
 
 
 def surge_ready(
-    reader: Reader, pool: str, claim: Claim, successor: str | None = None
+    reader: Reader, pools: AbstractSet[str], claim: Claim, successor: str | None = None
 ) -> Reason | None:
     """Return why the new node that replaces ``claim`` is not ready for Pods, or None if the node is ready.
 
-    ``successor`` is the expected name of the new node's NodeClaim, if known.
+    The node must be in one of ``pools``. ``successor`` is the expected name of its NodeClaim, if known.
     """
     # The new node is the Node on which the placeholder Pod runs. Both are read from the API server.
     pod = reader.placeholder(placeholder.placeholder_name_for(claim.name))
@@ -63,17 +66,17 @@ def surge_ready(
         return Reason.PLACEHOLDER_NOT_RUNNING
     if pod.node_name == claim.node_name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
-    return successor_refusal(reader, pool, claim, pod.node_name, successor)
+    return successor_refusal(reader, pools, claim, pod.node_name, successor)
 
 
 def successor_refusal(
-    reader: Reader, pool: str, claim: Claim, node: str, successor: str | None = None
+    reader: Reader, pools: AbstractSet[str], claim: Claim, node: str, successor: str | None = None
 ) -> Reason | None:
     """Return why the named Node cannot take the Pods of ``claim``, or None if it can."""
     host = reader.node(node)
     if host is None:
         return Reason.HOST_LEAVING
-    if host.labels.get(names.NODEPOOL_LABEL) != pool:
+    if host.pool not in pools:
         return Reason.HOST_OF_ANOTHER_POOL
     if host.owner_claim == claim.name:
         return Reason.PLACEHOLDER_ON_CANDIDATE
@@ -210,7 +213,7 @@ def _readiness_refusal(
         refusal = cancellation(situation, claim) or _unfinished_move(reader, write, claim)
     else:
         refusal = cancellation(situation, claim) or surge_ready(
-            reader, pool.name, claim, write.successor
+            reader, _successor_pools(reader, write), claim, write.successor
         )
     if refusal is not None:
         return refusal
@@ -220,6 +223,10 @@ def _readiness_refusal(
     # The `active-rotation-state: draining` annotation is checked last. If only that annotation is missing,
     # the `resume-delete` step restores it.
     return None if lane.delete_decided else Reason.DECISION_MISSING
+
+
+def _successor_pools(reader: Reader, write: DeleteRotatedClaim) -> frozenset[str]:
+    return open_pools(reader, write.policy, write.policies, write.now) | {write.pool}
 
 
 def is_dead(reader: Reader, claim: Claim) -> bool:
@@ -238,7 +245,7 @@ def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) ->
     )
     if any(each.outstanding for each in workloads) and not is_dead(reader, claim):
         return Reason.MOVING_PODS
-    return successor_refusal(reader, write.pool, claim, move.successor)
+    return successor_refusal(reader, _successor_pools(reader, write), claim, move.successor)
 
 
 def objection_to_drain(

@@ -27,11 +27,11 @@ _TIME_TO_START: Final = timedelta(minutes=1)
 
 def _possible_successors(obs: Observation, old: Claim) -> list[Claim]:
     """Return the few NodeClaims on which Karpenter most likely expects the placeholder Pod to run."""
-    taken = {node.name for node in obs.nodes if node.marked}
+    taken = {node.name for node in obs.all_nodes if node.marked}
     # Karpenter launches nothing for a Pod that fits on an uninitialized node, however old that node is.
     found = [
         claim
-        for claim in obs.claims
+        for claim in obs.all_claims
         if (created_during_attempt(claim, old) or not claim.initialized)
         and not (claim.deleting or claim.node_name in taken or claim.name == old.name)
     ]
@@ -55,7 +55,7 @@ def is_node_launched_for(placeholder: Pod, obs: Observation, reader: Reader, old
 def has_launched_node(obs: Observation, old: Claim) -> bool:
     """Return whether Karpenter has launched any node during the attempt, or has one that is starting."""
     # A node that is lost, or that another rotation has taken, still shows that Karpenter can launch nodes.
-    for claim in obs.claims:
+    for claim in obs.all_claims:
         starting = not claim.initialized and not claim.deleting
         launched = claim.instance_type or claim.node_name
         if launched and (starting or created_during_attempt(claim, old)):
@@ -65,7 +65,7 @@ def has_launched_node(obs: Observation, old: Claim) -> bool:
 
 def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
     """Return why the node that should replace ``old`` cannot take Pods, or "" if that is not known."""
-    recorded = [claim for claim in obs.claims if claim.name == old.surge_claim != old.name]
+    recorded = [claim for claim in obs.all_claims if claim.name == old.surge_claim != old.name]
     with suppress(ReadError):
         for cached in recorded or _possible_successors(obs, old):
             new = reader.claim(cached.name)

@@ -24,7 +24,7 @@ from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import is_due
 from hooks.rotation.policy.last_chance import Queued, on_last_chance
 from hooks.rotation.policy.schedule import drift_deadline
-from hooks.rotation.state.lanes import belongs_to_other_lane
+from hooks.rotation.state.lanes import belongs_to_other_rotation
 
 # These blockers are built once, because a NodePool can be large.
 _SKIP: Final = {why: StartBlocker(Reason.NO_CANDIDATE, skip=why) for why in SkipReason}
@@ -106,7 +106,9 @@ def node_is_ready(candidate: Candidate) -> StartBlocker | None:
 def not_a_successor(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker if the Node takes part in another rotation, usually as the new node, else None."""
     situation = candidate.situation
-    taken = belongs_to_other_lane(situation.pool, situation.lane, candidate.node)
+    taken = belongs_to_other_rotation(
+        candidate.reader, situation.pool, situation.lane, candidate.node
+    )
     return _SKIP[SkipReason.IN_FLIGHT] if taken else None
 
 

@@ -33,8 +33,9 @@ from hooks.rotation.model.reader import Reader, pods_with_volumes
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.due import is_due
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.state.lanes import belongs_to_other_lane
+from hooks.rotation.state.lanes import belongs_to_other_rotation
 from hooks.rotation.state.workloads import (
     find_overlapping_reservation,
     reservations_of_others,
@@ -156,13 +157,17 @@ def _check_successor_node(
     reader: Reader, write: DeleteRotatedClaim, pool: Pool, claim: Claim, host: Node
 ) -> Objection | None:
     lane = pool.lane_of(claim.name)
-    if belongs_to_other_lane(pool, lane, host):
+    if belongs_to_other_rotation(reader, pool, lane, host):
         return Objection(Reason.HOST_TAKEN, f"Node {host.name} is in use by another rotation")
     owner = read_claim_of_node(reader, host, write.successor)
     if owner is None or not owner.initialized:
         detail = f"The drain waits until Karpenter marks the successor {host.name} as Initialized"
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
-    if is_successor_due(write.policy, pool, owner, claim, write.now, write.soon_ahead):
+    policy = write.policy
+    if host.pool != pool.name and (other := reader.pool(host.pool)):
+        pool = other
+        policy = resolve_governance(write.policies, other.labels).policy or policy
+    if is_successor_due(policy, pool, owner, claim, write.now, write.soon_ahead):
         detail = f"Node {host.name} cannot be the successor, because it is itself due for rotation"
         return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:

@@ -6,7 +6,7 @@ that is still annotated as being rotated is marked as failed.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.lane import Lane
@@ -33,20 +33,21 @@ def is_orphaned_claim(claim: Claim, lanes: Iterable[Lane]) -> bool:
 
 def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     """Return the patches and log lines that clean up after rotations that the NodePool no longer records."""
-    nodes = [node for node in obs.nodes if _has_orphaned_markers(obs.pool, node)]
+    nodes = [node for node in obs.nodes if _has_orphaned_markers((obs.pool,), node)]
     annotated = (claim for claim in obs.claims if claim.state or claim.move)
     claims = [claim for claim in annotated if is_orphaned_claim(claim, obs.pool.lanes)]
     if not nodes and not claims:
         return Upkeep()
-    # The objects come from Metacontroller's request, which may be stale. Read the NodePool from the API
-    # server to confirm that the rotation no longer exists.
-    current_pool = reader.pool(obs.pool.name)
+    # The objects come from Metacontroller's request, which may be stale. Read the NodePools from the API
+    # server to confirm that the rotation no longer exists. A Node can be another NodePool's successor.
+    pools = reader.pools()
+    current_pool = next((pool for pool in pools if pool.name == obs.pool.name), None)
     if current_pool is None:
         return Upkeep()
     writes: list[Write] = [
-        UnprotectNode(node.name, node.surge_for or "", keep=_is_kept(current_pool, node))
+        UnprotectNode(node.name, node.surge_for or "", keep=_is_kept(pools, node))
         for node in nodes
-        if _has_orphaned_markers(current_pool, node)
+        if _has_orphaned_markers(pools, node)
     ]
     orphaned = [claim for claim in claims if is_orphaned_claim(claim, current_pool.lanes)]
     failed = record_attempt_end(ClaimState.FAILED, obs.now)
@@ -59,14 +60,15 @@ def plan_orphan_cleanup(obs: Observation, reader: Reader) -> Upkeep:
     return Upkeep(writes=tuple(writes), reports=tuple(map(_orphaned_claim_report, orphaned)))
 
 
-def _has_orphaned_markers(pool: Pool, node: Node) -> bool:
-    if not node.marked or any(marked_for(node, claim) for claim in protecting_claims(pool)):
+def _has_orphaned_markers(pools: Sequence[Pool], node: Node) -> bool:
+    protecting = (claim for pool in pools for claim in protecting_claims(pool))
+    if not node.marked or any(marked_for(node, claim) for claim in protecting):
         return False
-    return unprotect_change(node, keep=_is_kept(pool, node)) is not None
+    return unprotect_change(node, keep=_is_kept(pools, node)) is not None
 
 
-def _is_kept(pool: Pool, node: Node) -> bool:
-    return pool.returns.keeps(node.name, node.surge_for) and not pool.deleting
+def _is_kept(pools: Sequence[Pool], node: Node) -> bool:
+    return any(p.returns.keeps(node.name, node.surge_for) and not p.deleting for p in pools)
 
 
 def _orphaned_claim_report(claim: Claim) -> LogLine:

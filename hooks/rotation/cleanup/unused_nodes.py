@@ -42,7 +42,7 @@ def unused_node_deletions(
     )
     new_claims = (
         c
-        for c in obs.claims
+        for c in obs.all_claims
         if created_during_attempt(c, claim) and c.registered and not c.deleting
     )
     others = sorted((c.created, c.name) for c in new_claims if c.name != claim.surge_claim)
@@ -89,10 +89,19 @@ def find_claim_to_delete(reader: Reader, write: DeleteUnusedClaim) -> Claim | No
     if candidate is None or candidate.uid != write.uid or not _is_over(write, lane, candidate):
         return None
     unused = _find_unused_claim(reader, write, pool, candidate)
-    if unused is None or unused.pool != write.pool or unused.deleting:
+    if unused is None or unused.deleting or not _is_ours(reader, write, unused):
         return None
     pods = reader.pods_on(unused.node_name) if unused.node_name else ()
     return unused if all(_is_disposable(pod, candidate) for pod in pods) else None
+
+
+def _is_ours(reader: Reader, write: DeleteUnusedClaim, unused: Claim) -> bool:
+    """Return whether the node is in the rotation's NodePool, or has had its placeholder Pod in another."""
+    if unused.pool == write.pool:
+        return True
+    # Any other node there may have been launched for a workload.
+    node = reader.node(unused.node_name) if unused.node_name else None
+    return node is not None and node.surge_for == write.claim and node.pool == unused.pool
 
 
 def _is_over(write: DeleteUnusedClaim, lane: Lane, candidate: Claim) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from typing import Final
 
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
@@ -29,8 +29,9 @@ _PULL_WITHOUT_CAUSE: Final = re.compile(r'ImagePullBackOff(: Back-off pulling im
 """What a kubelet before Kubernetes 1.32 reports between two pulls, whatever made them fail."""
 
 
-def new_claims(claims: Sequence[Claim], record: VerificationRecord) -> list[Claim]:
+def new_claims(obs: Observation, record: VerificationRecord) -> list[Claim]:
     """Return the successor of ``record``, the NodeClaims that are like it, and those created since."""
+    claims = obs.of_pool(record.pool).claims
     successor = successor_claim(claims, record)
     # Karpenter rewrites all hashes when their version changes, so the stored revision may be outdated.
     revision = record.new if successor is None else successor.revision
@@ -61,7 +62,7 @@ def witness_of(
     )
     if workload.finite and has_only_failed(reader, record, workload):
         return witness
-    new = {record.successor, *(claim.node_name for claim in new_claims(obs.claims, record))} - {""}
+    new = {record.successor, *(claim.node_name for claim in new_claims(obs, record))} - {""}
     like_the_old_node = {claim.node_name for claim in obs.claims if claim.revision == record.old}
 
     def is_known_to_work(node: str) -> bool:

@@ -34,6 +34,7 @@ class ObjectCode(StrEnum):
     SETTING_IGNORED = "SettingIgnored"
     CAPACITY_TYPE_KEPT = "CapacityTypeKept"
     NODEPOOL_KEPT = "NodePoolKept"
+    NO_SUCCESSOR_NODEPOOL = "NoSuccessorNodePool"
     MAX_AGE_EXCEEDED = "MaxAgeExceeded"
 
 

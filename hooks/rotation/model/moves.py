@@ -205,6 +205,8 @@ class Return:
     """Whether each failed workload had been up for ``recoveryTimeout`` when it was last read."""
     next_node_works: bool = False
     """Whether other workloads work on the current revision. Only a lock before an expiry needs to know."""
+    pool: str = ""
+    """The name of the successor's NodePool, if that is not the old node's."""
 
     @property
     def is_own_fault(self) -> bool:

@@ -106,6 +106,18 @@ class Pool:
         return [lane for lane in self.lanes if lane.anchor is not None]
 
     @property
+    def successor_pools(self) -> frozenset[str]:
+        """The names of the other NodePools in which the NodePool's records have a successor."""
+        records = (
+            *(record for lane in self.lanes for record in (lane.to_verify, lane.verifying)),
+            *self.watch.rotations,
+            self.last_verified,
+            None if self.failures is None else self.failures.move,
+        )
+        found = {record.pool for record in records if record is not None}
+        return frozenset(found.union(each.pool for each in self.returns.moves) - {""})
+
+    @property
     def is_under_suspicion(self) -> bool:
         """Whether a rotation has broken something or has gone back, and none has succeeded since."""
         if self.failures is not None or self.returns_in_a_row:

@@ -177,6 +177,11 @@ class Node:
     deregistered_at: ParsedTime = None
 
     @property
+    def pool(self) -> str:
+        """The name of the Node's NodePool, or "" if it has none."""
+        return self.labels.get(names.NODEPOOL_LABEL, "")
+
+    @property
     def closed(self) -> bool:
         """Whether the Node has the taint, the label or the annotation with which noderotation closes it."""
         tainted = any(taint.key == names.CLOSED for taint in self.taints)

@@ -6,9 +6,10 @@ No field has a default. When a field is added, the type checker therefore report
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from operator import attrgetter
+from typing import NamedTuple
 
 from hooks import names
 from hooks.rotation.model.blockers import NodeCheckResult
@@ -31,6 +32,14 @@ class RotationSettings:
     placeholder_annotations: Mapping[str, str] = field(default_factory=dict)
 
 
+class OtherPool(NamedTuple):
+    """Another NodePool, with the NodeClaims and the Nodes that its own sync request would have."""
+
+    pool: Pool
+    claims: tuple[Claim, ...]
+    nodes: tuple[Node, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Observation:
     """The inputs of one NodePool sync: the objects that Metacontroller sent, the settings and the time."""
@@ -43,6 +52,8 @@ class Observation:
     """The Nodes that Metacontroller sent, which have noderotation's ``surge-for`` or ``closed`` label."""
     placeholders: tuple[Pod, ...]
     pre_pull_pods: tuple[Pod, ...]
+    other_pools: tuple[OtherPool, ...] | None
+    """The other NodePools in which successors are or may be, or None if the sync has not looked for any."""
     settings: RotationSettings
     lane_number: int
     """The lane that this part of the sync decides for. A sync takes the NodePool's lanes in turn."""
@@ -70,6 +81,30 @@ class Observation:
         """The state of the lane with the number ``lane_number``."""
         return self.pool.lane(self.lane_number)
 
+    @property
+    def all_claims(self) -> tuple[Claim, ...]:
+        """The NodeClaims that can be successors: those of this NodePool and of ``other_pools``."""
+        return sum((other.claims for other in self.other_pools or ()), self.claims)
+
+    @property
+    def all_nodes(self) -> tuple[Node, ...]:
+        """The Nodes with noderotation's labels, in this NodePool and in ``other_pools``."""
+        return sum((other.nodes for other in self.other_pools or ()), self.nodes)
+
+    def of_pool(self, name: str) -> Observation:
+        """Return what a sync of the named one of ``other_pools`` would see, or else this observation."""
+        for pool, claims, nodes in self.other_pools or ():
+            if pool.name == name:
+                return replace(self, pool=pool, claims=claims, nodes=nodes, other_pools=None)
+        return self
+
+    def with_successor_pools(self) -> Observation:
+        """Return the observation without the other NodePools in which no rotation has got a successor."""
+        if not self.other_pools:
+            return self
+        used = self.pool.successor_pools
+        return replace(self, other_pools=tuple(e for e in self.other_pools if e.pool.name in used))
+
 
 def observe(
     now: datetime,
@@ -96,6 +131,7 @@ def observe(
         nodes=tuple(sorted(nodes, key=by_name)),
         placeholders=tuple(pod for pod in own_pods if pod.pull_status is None),
         pre_pull_pods=tuple(pod for pod in own_pods if pod.pull_status is not None),
+        other_pools=None,
         settings=settings,
         lane_number=1,
         last_turn=True,

@@ -119,6 +119,8 @@ class Policy:
         "karpenter.sh/capacity-type",
     )
     preferred: tuple[str, ...] = ()
+    successor_pools: Selector | None = None
+    """The NodePools among which Karpenter chooses a successor, or None for the old node's own."""
     fallback: bool = False
     cordon: Cordon | None = None
     """None if ``surge.cordon`` is unset. Only the cordon of a node with a primary is then delayed."""

@@ -516,7 +516,7 @@ class Reason(StrEnum):
     )
     HOST_OF_ANOTHER_POOL = stage(
         "HostOfAnotherPool", Topic.SUCCESSOR, OnDelete.STEP_BACK, event=None,
-        meaning="the placeholder Pod was scheduled onto a node of a different NodePool",
+        meaning="the successor is in another NodePool, which is frozen, halted or not selected",
     )
     CONFLICT = stage(
         "Conflict", Topic.SYNC, OnDelete.STOP, event=None,

@@ -97,6 +97,8 @@ class VerificationRecord:
     """The hashes of the workloads that a NodePool's ``slow-anywhere`` annotation lists."""
     hosts: tuple[str, ...] = ()
     """The names of the new Nodes that have received the Pods. Only a :class:`Watch` stores them."""
+    pool: str = ""
+    """The name of the successor's NodePool, if that is not the old node's."""
 
     @property
     def tests_revision(self) -> bool:
@@ -158,6 +160,8 @@ class FailedRotations:
     """Whether the trial's node runs no Ready workload Pod, so that the trial needs no maintenance window."""
     faulty: tuple[str, ...] = ()
     """The names of the failed new Nodes that are closed to new Pods during the halt."""
+    is_shared: bool = False
+    """Whether the successor is in another NodePool, and that NodePool has halted too."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ class FinishedRotation:
     old: Revision
     outdated: bool
     successor: str
+    pool: str
     new: Revision | None
     drifted: bool
     unsteady: tuple[str, ...]
@@ -43,6 +44,7 @@ class FinishedRotation:
             old=record.old,
             outdated=record.outdated,
             successor=record.successor,
+            pool=record.pool,
             new=record.new,
             drifted=record.drifted,
             unsteady=record.unsteady,
@@ -60,6 +62,7 @@ class FinishedRotation:
             old=self.old,
             outdated=self.outdated,
             successor=self.successor,
+            pool=self.pool,
             new=self.new,
             drifted=self.drifted,
             unsteady=self.unsteady,

@@ -75,7 +75,7 @@ def nodes_to_avoid(
     claims: Iterable[Claim],
     now: datetime,
 ) -> tuple[str, ...]:
-    """Return the names of the Nodes that must take no Pod now. ``claims`` are the NodePool's NodeClaims."""
+    """Return the names of the Nodes that must take no Pod now. ``claims`` are the possible successors."""
     returning = [each for each in workloads if is_on_its_way_back(each, now)]
     # The successor must stay empty in order to be deleted.
     closed = [move.successor]
@@ -90,6 +90,8 @@ def nodes_to_avoid(
     existing = (claim for claim in claims if not claim.deleting and claim.created <= failed_at)
     # The newest nodes have the most room.
     newest_first = sorted(existing, key=lambda claim: (claim.created, claim.name), reverse=True)
+    # These nodes are like a successor from another NodePool.
+    closed += (claim.node_name for claim in newest_first if claim.pool != old.pool)
     if old.drifted:
         # These nodes have the change that the old node lacks.
         closed += (claim.node_name for claim in newest_first if not claim.drifted)

@@ -182,6 +182,9 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
             f"EKS Auto Mode limits the lifetime of a node to 21d, but {excess}. Lower expireAfter "
             "or terminationGracePeriod.",
         )
+    # Another NodePool may have room. If none has, the start check reports the limits.
+    if policy.successor_pools is not None:
+        return
     exhausted = sorted(_exhausted_limits(pool))
     if is_retired(pool):
         yield warning(

@@ -18,8 +18,8 @@ from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.requirements import is_determined_by
 
 RETIRED_ADVICE: Final = (
-    "noderotation cannot move nodes to another NodePool. If you are retiring this one, "
-    "`noderotation suggest` prints how Karpenter can do that in the maintenance windows."
+    "If you are retiring this NodePool, select the NodePools that take over its Pods in the policy's "
+    "surge.successorNodePools. `noderotation suggest` prints that."
 )
 
 

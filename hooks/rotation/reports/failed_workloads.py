@@ -93,10 +93,11 @@ def next_node_works(view: View, entry: Return) -> bool:
         return False
     if entry.next_node_works and not _may_rotate(view):
         return True
-    revision = expected_revision(view.obs)
+    obs = view.obs.of_pool(entry.pool)
+    revision = expected_revision(obs)
     soak = policy.safety.canary_soak
     try:
-        proven = proven_at(view.failures_reader, view.obs.claims, revision, soak, view.now)
+        proven = proven_at(view.failures_reader, obs.claims, revision, soak, view.now)
     except ReadError:
         return False
     return proven is not None

@@ -11,6 +11,8 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
+from hooks.rotation.checks.successor_pools import successor_pool_findings
+from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
@@ -124,16 +126,18 @@ def status_of(
     ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
     ``shown_halted`` and ``shown_returned`` are the previous Halted and Returned conditions.
     """
-    # `pools` can be in any order, and does not need to include NodePools that the policy does not select.
+    # `pools` can be in any order, and need not include NodePools that no selector of the policy matches.
     policy_standing = group_selected_pools(policy, policies, pools)
     window_open = None
     next_window = None
     next_change = None
+    shared: tuple[Finding, ...] = ()
     holds = [hold for pool in policy_standing.governed for hold in pool_held_by(pool, policy, now)]
     if isinstance(policy, Policy):
         window_open = open_occurrence(policy.windows, now) is not None
         next_window = next_opening(policy.windows, now)
         next_change = next_schedule_boundary(policy, now)
+        shared = tuple(successor_pool_findings(policy, policies, pools, now))
         holds += policy_held_by(policy, now, suspended=suspended)
     # The passing of time changes the status only when a maintenance window or an exclusion begins or
     # ends, or when a NodePool's freeze (a user's pause) ends.
@@ -145,7 +149,7 @@ def status_of(
         rotating=sum(bool(pool.active_lanes) for pool in policy_standing.governed),
         window_open=window_open,
         next_window=next_window,
-        pools=tuple(_pool_status(policy, pool, now) for pool in listed),
+        pools=tuple(_pool_status(policy, pool, now, shared) for pool in listed),
         ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
         halted=compute_halted_condition(policy_standing, shown_halted, now),
@@ -166,7 +170,9 @@ def phase_of(lane: Lane) -> Phase:
     return Phase.MOVING if lane.moves_first else Phase.DRAINING
 
 
-def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> PoolStatus:
+def _pool_status(
+    policy: Policy | InvalidPolicy, pool: Pool, now: datetime, shared: tuple[Finding, ...]
+) -> PoolStatus:
     rotation_ends = (lane.last_rotation_at for lane in pool.lanes)
     rotations = tuple(
         (lane.anchor[:_MAX_NAME_LENGTH], phase_of(lane)) for lane in pool.lanes if lane.anchor
@@ -192,6 +198,7 @@ def _pool_status(policy: Policy | InvalidPolicy, pool: Pool, now: datetime) -> P
     pool_findings = (
         *findings(Timetable(policy, pool, now), (), now),
         *unrotatable_findings(policy, pool),
+        *shared,
     )
     return replace(
         status,

@@ -123,7 +123,7 @@ def _stakes_of(candidate: Candidate) -> _Stakes | None:
     workloads_down = 0
     for workload in record.workloads:
         here = [pod for pod in pods if belongs_to(pod, workload)]
-        if len(here) >= workload.ready:
+        if here and len(here) >= workload.ready:
             workloads_down += 1
             stops_rotations |= runs_rotations(here[0])
     return _Stakes(stops_rotations, workloads_down)

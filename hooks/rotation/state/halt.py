@@ -66,6 +66,8 @@ def describe_failure(failures: FailedRotations) -> str:
         what += f". These workloads are affected: {workloads}" if workloads else ""
     elif record.successor:
         what += f". The new Node is {record.successor}"
+    if record.pool:
+        what += f". That Node belongs to NodePool {record.pool}"
     cause = f" {failures.cause}." if failures.cause else ""
     images = (
         "The node image has not changed."
@@ -107,4 +109,5 @@ def _advice(failures: FailedRotations) -> str:
         return f"Check the Events of {failed}, and fix the cause. The halt ends when {end}"
     fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
     then = "The" if failures.node_failed else "noderotation then replaces the failed node, and the"
-    return f"{fix} the node class or the NodePool's spec.template. {then} halt ends when {end}"
+    pool = f"NodePool {failures.move.pool}" if failures.move.pool else "the NodePool"
+    return f"{fix} the node class or {pool}'s spec.template. {then} halt ends when {end}"

@@ -17,8 +17,10 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import DeleteRotatedClaim
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import placeholder_name_for
 
 MIN_TIME_IN_LANE: Final = timedelta(minutes=1)
@@ -40,6 +42,22 @@ def belongs_to_other_lane(pool: Pool, own: Lane, node: Node) -> bool:
     # A node is allowed to take part in only one rotation at a time.
     others = other_rotating_claims(pool, own)
     return node.owner_claim in others or (node.surge_for in others and not node.avoided)
+
+
+def is_marked_by_another_pool(pool: Pool, node: Node) -> bool:
+    """Return whether the Node has the markers of a rotation that ``pool`` has no record of."""
+    if node.surge_for is None or pool.returns.of_claim(node.surge_for):
+        return False
+    return node.surge_for not in protecting_claims(pool)
+
+
+def belongs_to_other_rotation(reader: Reader, pool: Pool, own: Lane, node: Node) -> bool:
+    """Return whether the Node is the old node or the new node of another rotation in any NodePool."""
+    if belongs_to_other_lane(pool, own, node):
+        return True
+    if node.pool in {"", pool.name} and not is_marked_by_another_pool(pool, node):
+        return False
+    return any(belongs_to_other_lane(other, own, node) for other in reader.pools())
 
 
 def lanes_to_sync(obs: Observation) -> list[Observation]:

@@ -134,7 +134,7 @@ def governance_lost(rotation: Rotation) -> Decision:
             resync_after=SHORT_RESYNC_DELAY,
         )
     has_new_node = any(
-        created_during_attempt(other, claim) and not other.deleting for other in view.obs.claims
+        created_during_attempt(other, claim) and not other.deleting for other in view.obs.all_claims
     )
     needs_cleanup = has_new_node and rotation.is_surge and claim.state is ClaimState.PENDING
     undo = (UndoRestarts(claim.node_name, rotation.now),) if claim.has_begun_move else ()

@@ -33,6 +33,7 @@ from hooks.rotation.policy.schedule import PLACEHOLDER_CREATION_TIMEOUT, deadlin
 from hooks.rotation.reports.events import clamp_events, pods_may_wait_events
 from hooks.rotation.selection.candidates import near_deadline_hosts
 from hooks.rotation.state.annotations import Changes
+from hooks.rotation.state.lanes import is_marked_by_another_pool
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.steps.rounds import is_for_another_round_size
@@ -90,7 +91,7 @@ def larger_node_deadline(rotation: GovernedRotation) -> datetime | None:
     if pod is None or pod.node_name or pod.labels.get(names.TENTATIVE_SIZE) != TentativeSize.LARGER:
         return None
     created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.claims))
+    return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.all_claims))
 
 
 def record_larger_node(rotation: GovernedRotation) -> Changes:
@@ -213,7 +214,7 @@ def _new_placeholder(
     obs = rotation.view.obs
     pods = pods_for_successor(rotation.reader, claim, node)
     built = build_placeholder(
-        pool,
+        rotation.pool_for_successor(pool, node),
         rotation.policy,
         claim,
         node,
@@ -241,7 +242,9 @@ def _new_placeholder(
 
 def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> PlaceholderContext:
     view = rotation.view
-    rejected = [node for node in view.obs.nodes if node.avoided and marked_for(node, claim.name)]
+    rejected = [
+        node for node in view.obs.all_nodes if node.avoided and marked_for(node, claim.name)
+    ]
     new = [n for n in rejected if (own := view.claim_of(n)) and created_during_attempt(own, claim)]
     expiring_hosts = near_deadline_hosts(rotation.planning, claim.name)
     return PlaceholderContext(
@@ -249,6 +252,7 @@ def _placeholder_context(rotation: GovernedRotation, claim: Claim) -> Placeholde
         rotation.reader.daemon_sets(),
         frozenset(node.avoided for node in rejected if node.avoided),
         rejected_new_nodes=tuple(new),
+        shares_nodes=any(is_marked_by_another_pool(view.pool, node) for node in view.obs.nodes),
         may_enlarge=claim.larger_node != LargerNode.UNAVAILABLE
         and _attempt_may_enlarge(rotation, claim),
         # A new node may start and never work, so the last attempt takes any node that has room.

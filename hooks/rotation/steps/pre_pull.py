@@ -262,14 +262,13 @@ class _Pull:
         rotation = self._rotation
         missing = missing_images(self._images, record)
         keys = sorted(missing, key=frozenset(record.deferred).__contains__)[: max(record.batch, 1)]
+        pool = rotation.view.obs.of_pool(self._host.pool).pool
         return build_pre_pull_pod(
-            rotation.pool,
+            pool,
             rotation.view.obs.settings,
             rotation.claim.name,
             self._host.name,
             {key: missing[key] for key in keys},
             secrets=self._settings.secrets,
-            tolerations=placeholder_tolerations(
-                rotation.pool, self._host, reschedulable_pods(self._pods)
-            ),
+            tolerations=placeholder_tolerations(pool, self._host, reschedulable_pods(self._pods)),
         )

@@ -16,8 +16,9 @@ from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.writes import ProtectNode, UnprotectNode, Write
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.annotations import Changes
-from hooks.rotation.state.lanes import belongs_to_other_lane
+from hooks.rotation.state.lanes import belongs_to_other_rotation
 from hooks.rotation.state.node_marks import marked_for, protect_change
 from hooks.rotation.successor.node_fit import AvoidReason
 
@@ -30,7 +31,7 @@ def unprotect(view: View) -> tuple[UnprotectNode, ...]:
     # Cover every Node that has the rotation's `surge-for` label. Also cover the old node, the new node and
     # the placeholder Pod's Node without that label: the Go controller that preceded noderotation did not
     # set the label, and may have started the rotation.
-    nodes = [node.name for node in view.obs.nodes if node.marked and marked_for(node, anchor)]
+    nodes = [node.name for node in view.obs.all_nodes if node.marked and marked_for(node, anchor)]
     claim = view.claim
     if claim is not None:
         successor = view.claim_named(claim.surge_claim)
@@ -77,7 +78,7 @@ def successor_node(rotation: Rotation) -> Node | None:
     host = rotation.host
     if host is None or placeholder_is_on_unusable_node(rotation):
         return None
-    return host if host.labels.get(names.NODEPOOL_LABEL) == rotation.pool.name else None
+    return host if host.pool in rotation.view.successor_pools else None
 
 
 def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
@@ -90,10 +91,16 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     # placeholder Pods off a Node.
     if pod.node_name == rotation.claim.node_name or host is None or host.avoided:
         return True
+    # The Node's NodePool has been frozen, halted or deselected since the Pod was created.
+    if (
+        host.pool not in rotation.view.successor_pools
+        and names.NODEPOOL_LABEL not in pod.node_selector
+    ):
+        return True
     # A repair counts only while its taint is set. Otherwise each new Pod would return to the same Node.
     return (
         host.rebooting
-        or belongs_to_other_lane(rotation.pool, rotation.lane, host)
+        or belongs_to_other_rotation(rotation.reader, rotation.pool, rotation.lane, host)
         or is_being_removed(host, rotation.view.claim_of(host))
     )
 
@@ -112,9 +119,13 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
         return None
     cause: AvoidReason | None = AvoidReason.DUE
     soon_ahead = rotation.planning.soon_ahead
-    if not is_successor_due(rotation.policy, view.pool, owner, claim, view.now, soon_ahead):
+    pool = view.obs.of_pool(owner.pool).pool
+    policy = resolve_governance(view.obs.policies, pool.labels).policy or rotation.policy
+    if not is_successor_due(policy, pool, owner, claim, view.now, soon_ahead):
         cause = rotation.objection.cause if rotation.objection else None
-    rejected = (view.claim_of(n) for n in view.obs.nodes if n.avoided and marked_for(n, claim.name))
+    rejected = (
+        view.claim_of(n) for n in view.obs.all_nodes if n.avoided and marked_for(n, claim.name)
+    )
     rejected_new_node = any(
         other is not None and created_during_attempt(other, claim) for other in rejected
     )

@@ -34,7 +34,7 @@ def spread_deadline(rotation: GovernedRotation) -> datetime | None:
         return None
     obs = rotation.view.obs
     created = pod.created if isinstance(pod.created, datetime) else rotation.now
-    launched_by = add_clamped(created, launch_timeout(rotation.policy, obs.claims))
+    launched_by = add_clamped(created, launch_timeout(rotation.policy, obs.all_claims))
     if not has_launched_node(obs, rotation.claim):
         return launched_by
     started_at = rotation.started_at or rotation.now

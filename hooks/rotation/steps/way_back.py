@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from hooks.rotation.checks.closing import can_spare_node
-from hooks.rotation.context import GovernedRotation
+from hooks.rotation.context import Governed, GovernedRotation
 from hooks.rotation.health.versions import version_hash
 from hooks.rotation.model.blame import Witness, blame
 from hooks.rotation.model.decision import Decision, LogLine, Step
@@ -85,7 +85,7 @@ def go_back(rotation: MovingRotation) -> Decision:
     # Returns take turns, because each closes the old nodes of the others.
     must_wait = going_back.awaits_another_return(rotation.reader, claim)
     returning = () if must_wait else workloads
-    claims = rotation.view.obs.claims
+    claims = rotation.view.obs.with_successor_pools().all_claims
     move = replace(
         move,
         workloads=records,
@@ -142,7 +142,8 @@ def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) 
     successor = rotation.view.claim_named(rotation.claim.surge_claim)
     if successor is None or not _is_successor_suspect(rotation, late):
         return False
-    return can_spare_node(rotation.governed.candidate(rotation.reader, successor, Mode.SURGE))
+    governed = Governed(rotation.view.obs.of_pool(successor.pool), rotation.policy)
+    return can_spare_node(governed.candidate(rotation.reader, successor, Mode.SURGE))
 
 
 def _is_successor_suspect(rotation: MovingRotation, late: Sequence[Progress]) -> bool:

@@ -31,6 +31,7 @@ from hooks.rotation.successor.affinity import (
     node_affinity,
 )
 from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
+from hooks.rotation.successor.merged_pools import choice_of
 from hooks.rotation.successor.minimum_size import (
     estimate_minimum_size,
     same_family,
@@ -105,6 +106,8 @@ class PlaceholderContext:
     """The reasons (:class:`AvoidReason` values) for which this rotation attempt has rejected Nodes so far."""
     rejected_new_nodes: tuple[Node, ...] = ()
     """Those of the rejected Nodes that were provisioned during the attempt."""
+    shares_nodes: bool = False
+    """Whether a Node of the NodePool is the successor in another NodePool's rotation."""
     may_enlarge: bool = True
     """Whether the attempt may ask for a larger node than the old one."""
     keeps_spread: bool = True
@@ -210,12 +213,10 @@ def build_placeholder(
     }
     hosts = (node.labels.get(names.HOSTNAME_LABEL, node.name), *context.due_hosts)
     not_rejected = (Requirement(names.AVOID, "DoesNotExist"),) if context.avoided else ()
-    only_rotation = policy.parallelism == 1 and all(
-        lane.anchor == claim.name for lane in pool.active_lanes
-    )
+    only_rotation = _is_only_rotation(pool, policy, claim, context)
     parts = {
         "nodeAffinity": node_affinity(
-            (*node_rules.required, *required_size, *not_rejected),
+            (*choice_of(pool), *node_rules.required, *required_size, *not_rejected),
             node_rules.preferred,
             () if pool.rejects_hostname_preference else hosts,
             () if only_rotation else _not_used_by_other_rotation(claim),
@@ -269,6 +270,15 @@ def build_placeholder(
         node_rules.dropped_keys,
         node_rules.relaxed_keys,
     )
+
+
+def _is_only_rotation(
+    pool: Pool, policy: Policy, claim: Claim, context: PlaceholderContext
+) -> bool:
+    """Return whether no other rotation can want the node that the placeholder Pod gets."""
+    if policy.parallelism > 1 or context.shares_nodes or choice_of(pool):
+        return False
+    return all(lane.anchor == claim.name for lane in pool.active_lanes)
 
 
 def _needs_larger_node(sizing: PlaceholderSize, context: PlaceholderContext) -> bool:
@@ -378,7 +388,7 @@ def pod_spec(
     # Do not set preemptionPolicy or priority. Admission copies them from the PriorityClass, and rejects
     # a Pod that specifies different values.
     return {
-        "nodeSelector": {names.NODEPOOL_LABEL: pool.name},
+        **({} if choice_of(pool) else {"nodeSelector": {names.NODEPOOL_LABEL: pool.name}}),
         **({"affinity": affinity} if affinity else {}),
         **({"tolerations": tolerations} if tolerations else {}),
         "priorityClassName": names.PRIORITY_CLASS,

@@ -56,8 +56,19 @@ def nodes_to_keep_closed(view: View, decision: Decision) -> tuple[dict[str, Clos
     return dict.fromkeys(jobs.closed, Closing(Purpose.JOBS)) | wanted, jobs
 
 
+def _closed_nodes(view: View) -> Iterator[Node]:
+    """Yield the NodePool's closed Nodes, and those that its moves have closed in other NodePools."""
+    yield from (node for node in view.obs.nodes if node.closed)
+    for other in view.obs.other_pools or ():
+        yield from (node for node in other.nodes if _is_own_claim(view, node.closed_for))
+
+
+def _is_own_claim(view: View, name: str | None) -> bool:
+    return any(claim.name == name for claim in view.obs.claims)
+
+
 def _changes(view: View, wanted: Mapping[str, Closing], jobs: JobsPlan) -> Iterator[Write]:
-    closed = {node.name: node for node in view.obs.nodes if node.closed}
+    closed = {node.name: node for node in _closed_nodes(view)}
     for name in closed | dict.fromkeys(wanted):
         if name in wanted:
             if _needs_closing(view, closed.get(name), wanted[name]):
@@ -86,7 +97,7 @@ def _needs_closing(view: View, closed: Node | None, why: Closing) -> bool:
 def _for_other_moves(view: View, decision: Decision) -> Iterator[tuple[str, Closing]]:
     """Yield the closed Nodes that a return suspects, or that a move in any lane or NodePool still lists."""
     suspects = {each.faulty for each in view.pool.returns.moves}
-    for node in view.obs.nodes:
+    for node in _closed_nodes(view):
         if node.closed_for is None:
             continue
         is_decided = decision.move is not None and node.closed_for == decision.claim
@@ -97,11 +108,14 @@ def _for_other_moves(view: View, decision: Decision) -> Iterator[tuple[str, Clos
 def _is_listed(view: View, name: str, node: Node) -> bool:
     try:
         claim = view.reader.claim(name)
+        if claim is None or claim.deleting:
+            return False
+        if claim.is_moving and isinstance(claim.move, MoveState) and node.name in claim.move.closed:
+            return True
+        other = None if claim.pool in {"", view.pool.name} else view.reader.pool(claim.pool)
     except ReadError:
         return True
-    if claim is None or claim.deleting or not claim.is_moving:
-        return False
-    return isinstance(claim.move, MoveState) and node.name in claim.move.closed
+    return other is not None and any(each.faulty == node.name for each in other.returns.moves)
 
 
 def _for_halt(view: View) -> Iterator[tuple[str, Closing]]:

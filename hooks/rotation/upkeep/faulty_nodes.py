@@ -27,7 +27,7 @@ def find_faulty_nodes(view: View, policy: Policy, failures: FailedRotations) -> 
         # A Pod that a trial has moved needs its time to start on the corrected node.
         verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
         failed += sorted(each.pod.node_name for each in verdicts if each.deadline <= view.now)
-    new = {claim.node_name: claim for claim in new_claims(view.obs.claims, record)}
+    new = {claim.node_name: claim for claim in new_claims(view.obs, record)}
     claims = [new[name] for name in dict.fromkeys(failed) if name and name in new][:_MAX_NODES]
     governed = Governed(view.obs, policy)
     candidates = (governed.candidate(view.reader, claim, Mode.SURGE) for claim in claims)

@@ -6,6 +6,7 @@ node's Pods are broken already, so the trial costs no healthy node.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -14,6 +15,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.guards import is_out_of_service
+from hooks.rotation.checks.successor_pools import selected_pools
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
@@ -35,6 +37,7 @@ from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
+from hooks.rotation.upkeep.shared_halt import call_attention, is_halted
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
@@ -47,10 +50,17 @@ class Evidence(StrEnum):
     NODE_STAYS_READY = "a new node has stayed Ready"
     WORKLOADS_RECOVERED = "the workloads have recovered"
     NEW_REVISION_WORKS = "workloads run on a node with the changed image or template"
+    OTHER_HALT_IS_OVER = "the failed node's own NodePool has resumed its rotations"
 
 
 def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep:
     """Return the changes that end the NodePool's halt, or that keep its record up to date."""
+    elsewhere = view.obs.of_pool(failures.move.pool)
+    if elsewhere is not view.obs and selected_pools(policy, (elsewhere.pool,)):
+        return _review_shared_halt(view, View(elsewhere, view.reader), policy, failures)
+    # The failed NodePool provides no further successors, so only this NodePool's nodes matter.
+    if elsewhere is not view.obs:
+        view = View(replace(view.obs, other_pools=()), view.reader)
     try:
         evidence = _evidence_of_recovery(view, policy, failures)
         if evidence is not None:
@@ -65,6 +75,26 @@ def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep
     except ReadError:
         # If the health cannot be read, the NodePool stays halted and keeps its trial.
         current = failures
+    return _keep_halted(view, failures, current)
+
+
+def _review_shared_halt(
+    view: View, other: View, policy: Policy, failures: FailedRotations
+) -> Upkeep:
+    """Review a halt whose failed successor is in the NodePool of ``other``."""
+    other_is_halted = is_halted(other)
+    if other_is_halted:
+        return _keep_halted(view, failures, replace(failures, is_shared=True))
+    if other_is_halted is False and failures.is_shared:
+        return _resume(view, failures, Evidence.OTHER_HALT_IS_OVER)
+    with suppress(ReadError):
+        if evidence := _evidence_of_recovery(other, policy, failures):
+            return _resume(view, failures, evidence)
+    writes = () if other_is_halted is None else call_attention(other, failures)
+    return _keep_halted(view, failures, failures) + Upkeep(writes=writes)
+
+
+def _keep_halted(view: View, failures: FailedRotations, current: FailedRotations) -> Upkeep:
     current = replace(current, deadline=first_deadline(view))
     changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
     event = halted_event(view.pool, current, view.now)
@@ -122,7 +152,7 @@ def _drifted_hosts_of_broken_pods(
     view: View, policy: Policy, record: VerificationRecord
 ) -> list[Claim]:
     """Return the new NodeClaims that are Drifted, once for each moved Pod that fails there."""
-    drifted = {c.node_name: c for c in new_claims(view.obs.claims, record) if c.drifted}
+    drifted = {c.node_name: c for c in new_claims(view.obs, record) if c.drifted}
     # Until the user changes the image or the template, no Pod needs to be read.
     if not drifted:
         return []

@@ -16,6 +16,7 @@ from hooks.rotation.context import View
 from hooks.rotation.model.decision import Upkeep
 from hooks.rotation.model.moves import MoveState, Return, Returns
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Revision, Workload
 from hooks.rotation.model.verdicts import Cause
@@ -23,6 +24,7 @@ from hooks.rotation.model.writes import ProtectNode, Write
 from hooks.rotation.move.repairs import without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
+from hooks.rotation.policy.unrotatable import could_surge
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import has_stayed_up, next_node_works, read_outages
 from hooks.rotation.state.records import to_annotation
@@ -70,7 +72,7 @@ def _kept_returns(view: View) -> Iterator[Return]:
     down = read_outages(view)
     if policy is not None and down:
         returns = without_repairs(
-            view.failures_reader, view.pool, view.obs.claims, policy.safety, view.now, only=down
+            view.failures_reader, view.pool, view.obs.all_claims, policy.safety, view.now, only=down
         )
     for entry in returns.moves:
         if not _is_current(view, entry, down):
@@ -138,6 +140,7 @@ def _returns_in_progress(view: View) -> Iterator[Return]:
             faulty=move.successor if is_faulty else "",
             settled_on=move.successor if move.has_settled_pods and not is_faulty else "",
             successor=move.successor,
+            pool="" if record is None else record.pool,
             failures=move.failures,
             revision=None if record is None or record.new == record.old else record.new,
         )
@@ -145,7 +148,8 @@ def _returns_in_progress(view: View) -> Iterator[Return]:
 
 def _updated(view: View, entry: Return) -> Return:
     """Return the entry without what no longer applies to its successor and to that node's revision."""
-    claims = [claim for claim in view.obs.claims if not claim.deleting]
+    obs = view.obs.of_pool(entry.pool)
+    claims = [claim for claim in obs.claims if not claim.deleting]
     if not any(claim.node_name == entry.settled_on for claim in claims):
         entry = replace(entry, settled_on="")
     # By the next night, a registry is usually back. Until then, consolidation must not fill the node.
@@ -154,18 +158,21 @@ def _updated(view: View, entry: Return) -> Return:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry
-    if any(claim.revision == entry.revision and not claim.drifted for claim in claims):
+    is_current = any(claim.revision == entry.revision and not claim.drifted for claim in claims)
+    # From the next night on, a node of the own NodePool can replace the old node instead.
+    is_avoidable = entry.pool and could_surge(view.pool) and view.now - entry.at > DAY / 2
+    if is_current and not is_avoidable:
         return replace(entry, revision_gone=None)
-    if _is_superseded(view, entry, entry.revision):
+    if is_avoidable or _is_superseded(obs, entry, entry.revision):
         return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
 
 
-def _is_superseded(view: View, entry: Return, revision: Revision) -> bool:
+def _is_superseded(obs: Observation, entry: Return, revision: Revision) -> bool:
     """Return whether the NodePool's next node will differ from the one on which the Pods have failed."""
-    if view.pool.template_hash not in {"", revision.nodepool_hash}:
+    if obs.pool.template_hash not in {"", revision.nodepool_hash}:
         return True
-    for claim in view.obs.claims:
+    for claim in obs.claims:
         if claim.revision == revision and claim.drifted:
             return True
         if claim.revision != revision and claim.registered and claim.created > entry.at:
@@ -175,7 +182,7 @@ def _is_superseded(view: View, entry: Return, revision: Revision) -> bool:
 
 def _protect_kept_nodes(view: View) -> tuple[Write, ...]:
     """Return the writes that put ``do-not-disrupt`` back on the Nodes of returns that have lost it."""
-    protected = {node.name for node in view.obs.nodes if node.marked and node.do_not_disrupt}
+    protected = {node.name for node in view.obs.all_nodes if node.marked and node.do_not_disrupt}
     returns = view.pool.returns.moves
     lost = {node: e.claim for e in returns for node in e.kept_nodes if node not in protected}
     writes: tuple[Write, ...] = ()

@@ -31,6 +31,7 @@ from hooks.rotation.reports.safety_events import failed_verification_event, not_
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.upkeep.halt import first_deadline, is_still_broken, review_halt
+from hooks.rotation.upkeep.shared_halt import halt_from_another_pool
 from hooks.rotation.upkeep.verify.judge import counts_as_failure
 from hooks.rotation.upkeep.verify.review import Review, Setback
 from hooks.rotation.upkeep.watch import review_watch
@@ -70,6 +71,7 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     if not policy.safety.enforce:
         return upkeep + warnings + _store(view, None, [], NOTHING_WATCHED)
     halt = halt_of(replace(view.pool, failures=failures), policy)
+    halt = halt or halt_from_another_pool(view, policy)
     if halt is None:
         watched = review_watch(view, policy, decision, review, broken)
         upkeep += watched.upkeep
@@ -127,7 +129,7 @@ def _cleared(broken: Sequence[Broken]) -> list[Broken]:
 
 def _failure_of(view: View, setback: Setback) -> FailedRotations:
     """Return the record of one failed rotation."""
-    successor = successor_claim(view.obs.claims, setback.record)
+    successor = successor_claim(view.obs.all_claims, setback.record)
     return FailedRotations(
         count=1,
         at=view.now.replace(microsecond=0),

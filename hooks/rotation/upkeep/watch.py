@@ -177,7 +177,7 @@ def _to_watch(
 
 def _moved_to_new_nodes(view: View, record: VerificationRecord) -> list[Pod]:
     """Return the Pods that were created since the rotation started, and that are on new nodes."""
-    new_nodes = {claim.node_name for claim in new_claims(view.obs.claims, record)} - {""}
+    new_nodes = {claim.node_name for claim in new_claims(view.obs, record)} - {""}
     pods: dict[str, Pod] = {}
     for workload in record.workloads:
         health = read_health(view.reader, workload)
@@ -194,7 +194,7 @@ def _is_worth_watching(
     claims = [claim for claim in view.obs.claims if not claim.deleting]
     if view.now - rotation.started > _MAX_AGE:
         return False
-    if not any(claim.node_name in rotation.hosts for claim in claims):
+    if not _has_hosts(view, rotation):
         return False
     if rotation.claim in suspects:
         return True
@@ -204,6 +204,13 @@ def _is_worth_watching(
         return True
     # The rollout is over when no node is left to replace.
     return any(c.drifted or c.revision == rotation.old != rotation.new for c in claims)
+
+
+def _has_hosts(view: View, rotation: VerificationRecord) -> bool:
+    # Between the windows, another NodePool's nodes are not read.
+    if rotation.pool and view.obs.other_pools is None:
+        return True
+    return any(c.node_name in rotation.hosts and not c.deleting for c in view.obs.all_claims)
 
 
 # --- The reports. ---
@@ -226,7 +233,7 @@ def _failures_of(
         # The old node of a later rotation may already have had the bad image.
         old=first.old,
     )
-    claim = successor_claim(view.obs.claims, record)
+    claim = successor_claim(view.obs.all_claims, record)
     return FailedRotations(
         count=len({each.rotation.claim for each in evidence}),
         at=view.now.replace(microsecond=0),

@@ -110,6 +110,7 @@ def _settings(policy: Policy) -> Fields:
                 "required": list(policy.required),
                 "preferred": list(policy.preferred),
             },
+            "successorNodePools": policy.successor_pools,
             "forcefulFallback": {"enabled": policy.fallback},
         },
         "safety": {

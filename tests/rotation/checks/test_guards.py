@@ -218,27 +218,27 @@ UNREADY = [
 
 
 def test_a_surge_is_ready() -> None:
-    assert surge_ready(READY, "api", OLD) is None
+    assert surge_ready(READY, {"api"}, OLD) is None
     other_taint = replace(HOST, taints=(Taint("dedicated", "NoSchedule", "db"),))
-    assert surge_ready(replace(READY, nodes=(other_taint,)), "api", OLD) is None
+    assert surge_ready(replace(READY, nodes=(other_taint,)), {"api"}, OLD) is None
 
 
 @pytest.mark.parametrize(("live", "why"), UNREADY)
 def test_a_surge_is_not_ready(live: Live, why: Reason) -> None:
-    assert surge_ready(live, "api", OLD) is why
+    assert surge_ready(live, {"api"}, OLD) is why
     assert why.traits.on_delete is OnDelete.STEP_BACK
 
 
 @pytest.mark.parametrize("owner", [None, "of-another-time"])
 def test_a_node_that_names_no_owner_is_that_of_the_claim_that_says_so(owner: str | None) -> None:
     live = replace(READY, nodes=(replace(HOST, owner_claim=owner),))
-    assert surge_ready(live, "api", OLD, "new") is None
+    assert surge_ready(live, {"api"}, OLD, "new") is None
     for claims in (
         (OLD,),
         (OLD, replace(NEW, node_name="node-x")),
         (OLD, replace(NEW, deleting_since=NOW)),
     ):
-        assert surge_ready(replace(live, claims=claims), "api", OLD, "new") is Reason.HOST_LEAVING
+        assert surge_ready(replace(live, claims=claims), {"api"}, OLD, "new") is Reason.HOST_LEAVING
 
 
 # --- the delete ---

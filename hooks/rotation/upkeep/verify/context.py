@@ -98,7 +98,7 @@ class Verification(Generic[Phase_co]):
             return None
         revision = self.record_with_successor.new
         soak = self.safety.canary_soak
-        return proven_at(self.view.reader, self.view.obs.claims, revision, soak, self.now)
+        return proven_at(self.view.reader, self.view.obs.all_claims, revision, soak, self.now)
 
     @property
     def lacks_proof(self) -> bool:

@@ -1,0 +1,155 @@
+"""Decides in which NodePools a successor may be, under a policy with ``surge.successorNodePools``.
+
+Karpenter chooses among these NodePools by its own weights. Without the field, a node's own NodePool is the
+only one, and nothing is read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+
+from hooks.rotation.model.blame import returns_against_the_revision
+from hooks.rotation.model.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.reader import Reader
+from hooks.rotation.model.selectors import format_selector, matches
+from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.policy.unrotatable import is_at_limit, is_retired
+from hooks.rotation.state.halt import halt_of
+from hooks.rotation.successor.merged_pools import merge_pools
+from hooks.rotation.successor.pod_constraints import combine_pod_constraints
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.template_checks import find_template_problem
+
+Policies = tuple[Policy | InvalidPolicy, ...]
+
+
+def selected_pools(policy: Policy, pools: Iterable[Pool]) -> list[Pool]:
+    """Return the NodePools that ``surge.successorNodePools`` selects, with the highest weight first."""
+    selector = policy.successor_pools
+    if selector is None:
+        return []
+    selected = (pool for pool in pools if matches(selector, pool.labels))
+    return sorted(selected, key=lambda pool: (-pool.weight, pool.name))
+
+
+def open_pools(reader: Reader, policy: Policy, policies: Policies, now: datetime) -> frozenset[str]:
+    """Return the names of the selected NodePools to whose nodes Pods may be moved now."""
+    if policy.successor_pools is None:
+        return frozenset()
+    selected = selected_pools(policy, reader.pools())
+    return frozenset(pool.name for pool in selected if not _why_closed(pool, policies, now))
+
+
+def why_unusable(pool: Pool, policies: Policies, now: datetime) -> str:
+    """Return why the NodePool provides no successor for other NodePools, as in "is frozen", or else ""."""
+    if pool.static:
+        return "has a fixed number of nodes"
+    if is_retired(pool):
+        return "has a limit of 0"
+    if pool.not_ready:
+        return "is not Ready"
+    return _why_closed(pool, policies, now)
+
+
+def _why_closed(pool: Pool, policies: Policies, now: datetime) -> str:
+    if pool.deleting:
+        return "is being deleted"
+    if pool.is_frozen(now):
+        return "is frozen"
+    if pool.invalid_records:
+        return "has an invalid annotation"
+    if pool.failures is None:
+        return ""
+    # A halt outlasts a policy that is invalid for a while.
+    policy = resolve_governance(policies, pool.labels).policy
+    return "is halted" if policy is None or halt_of(pool, policy) else ""
+
+
+def choose_pools(
+    obs: Observation, reader: Reader, policy: Policy, claim: Claim, node: Node, pods: Sequence[Pod]
+) -> list[Pool]:
+    """Return the NodePools among which Karpenter may choose the successor of the Node that runs ``pods``."""
+    choice = _suitable_pools(obs, reader, policy, claim, node, pods)
+    if len(choice) == 1:
+        return choice
+    # A Pod can accept each NodePool by a label that the others lack, which no single placeholder expresses.
+    together = combine_pod_constraints(
+        merge_pools(obs.pool, choice), node, reschedulable_pods(pods)
+    )
+    return choice[:1] if isinstance(together, str) else choice
+
+
+def _suitable_pools(
+    obs: Observation, reader: Reader, policy: Policy, claim: Claim, node: Node, pods: Sequence[Pod]
+) -> list[Pool]:
+    own = obs.pool
+    # Without the permission to move Pods, the rotation is a drain, which has no way back.
+    if policy.successor_pools is None or own.move_problem:
+        return [own]
+
+    def suits(pool: Pool) -> bool:
+        return not find_template_problem(
+            pool, node, pods, Mode.SURGE, reader.daemon_sets, in_rounds=True
+        )
+
+    selected = selected_pools(policy, reader.pools())
+    others = [
+        pool
+        for pool in selected
+        if pool.name != own.name and not why_unusable(pool, obs.policies, obs.now) and suits(pool)
+    ]
+    trusted = [pool for pool in others if not _is_in_doubt(pool, own)]
+    if is_retired(own) or not suits(own):
+        return trusted or others or [own]
+    if not is_at_limit(own) and (not trusted or _is_turn_of_own_pool(own, claim)):
+        return [own]
+    chosen = trusted or others
+    # The node must not expire because the selected NodePools have no capacity.
+    is_needed = claim.failed_attempts > 0 or all(map(is_at_limit, chosen))
+    if is_needed or matches(policy.successor_pools, own.labels):
+        chosen.append(own)
+    return sorted(chosen, key=lambda pool: -pool.weight)
+
+
+def _is_in_doubt(other: Pool, own: Pool) -> bool:
+    """Return whether the other NodePool's new nodes have failed, so that it is used only as a last resort."""
+    if other.not_registering or returns_against_the_revision(other.returns):
+        return True
+    return any(each.pool == other.name and not each.is_own_fault for each in own.returns.moves)
+
+
+def _is_turn_of_own_pool(own: Pool, claim: Claim) -> bool:
+    # Only a node of the halted NodePool can show that the fault is repaired.
+    if own.failures is not None and own.failures.trial == claim.name:
+        return True
+    # Karpenter would make the same choice again, even if that NodePool's nodes never become usable.
+    return claim.failed_attempts % 2 == 1
+
+
+def successor_pool_findings(
+    policy: Policy, policies: Policies, pools: Iterable[Pool], now: datetime
+) -> Iterator[Finding]:
+    """Yield a warning if ``surge.successorNodePools`` selects none of ``pools`` that can be used."""
+    if policy.successor_pools is None:
+        return
+    reasons = {p.name: why_unusable(p, policies, now) for p in selected_pools(policy, pools)}
+    if not all(reasons.values()):
+        return
+    found = "no NodePool has such labels in its metadata.labels"
+    if reasons:
+        found = format_name_list([f"{name} {why}" for name, why in reasons.items()], 5)
+    yield warning(
+        ObjectCode.NO_SUCCESSOR_NODEPOOL,
+        f"surge.successorNodePools ({format_selector(policy.successor_pools) or '{}'}) selects no usable"
+        f" NodePool: {found}. Each node is therefore replaced in its own NodePool. Select a NodePool that"
+        " can add nodes, or remove the field.",
+        "spec.surge.successorNodePools",
+    )
