@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from forecast.model.demand import WindowDemand
+from forecast.model.failed_nodes import affecting
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import JOB_NOTE, Report
@@ -212,7 +213,13 @@ def narrow(report: Report, selection: Selection) -> Report:
         end = windows[life.claim.pool].end if life.claim.pool in windows else selection.until
         return life.turn is not None and life.turn < end
 
+    def is_asked(claim: Claim) -> bool:
+        if claim.pool not in pools or (hosts is not None and claim.name not in hosts):
+            return False
+        return selection.claim is None or selection.claim.name == claim.name
+
     plan = _narrow(report.plan, pools, keeps)
+    plan = replace(plan, failed=affecting(plan.failed, is_asked))
     alone = _narrow(report.alone, pools, keeps)
     if windows is not None:
         plan = replace(plan, pools=[replace(p, windows=p.windows[:1]) for p in plan.pools])
@@ -248,13 +255,7 @@ def narrow(report: Report, selection: Selection) -> Report:
             for row in report.findings
             if row.pool in pools or (row.pool is None and row.policy in governing)
         ],
-        draining=[
-            node
-            for node in report.draining
-            if node.claim.pool in pools
-            and (hosts is None or node.claim.name in hosts)
-            and (selection.claim is None or selection.claim.name == node.claim.name)
-        ],
+        draining=[node for node in report.draining if is_asked(node.claim)],
         risks=[
             risk
             for risk in report.risks

@@ -69,6 +69,14 @@ def with_expected_returns(fleet: Fleet, policy: Policy, obs: Observation) -> Obs
     return replace(obs, pool=pool, claims=tuple(claims))
 
 
+def workloads_down(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> list[str]:
+    """Return the titles of the workloads that the node's move in progress has left without a Ready Pod."""
+    workloads = _progress_of(fleet, policy, claim, now)
+    # In an input without Pods, every workload would look down.
+    known = (each for each in workloads if each.replacements or each.on_old_node)
+    return [each.record.workload.title for each in known if not each.ready]
+
+
 def awaited_pods(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> set[str]:
     """Return the new Pods that must be Ready before a move takes their workloads' other Pods off the node."""
     keys: set[str] = set()

@@ -9,6 +9,7 @@ from typing import TypeAlias
 
 from forecast.model.demand import WindowDemand, demand_per_window
 from forecast.model.event_queue import ProgressCallback
+from forecast.model.failed_nodes import FailedNode, find_failed_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.later_expiries import mark_later_expiries
 from forecast.model.nodes import existing_nodes_of, without_surge_usage
@@ -62,6 +63,8 @@ class Plan:
     pools: Sequence[PoolPlan]
     lives: Sequence[SimulatedNode]
     """The nodes of all NodePools, ordered by the time at which they are rotated or expire."""
+    failed: Sequence[FailedNode] = ()
+    """The nodes whose last attempt before ``now`` has failed. The plan assumes that a retry succeeds."""
 
     @property
     def awaits_jobs(self) -> bool:
@@ -136,7 +139,7 @@ def build_plan(
             )
         )
     nodes = sort_by_rotation_time([node for pool_plan in pools for node in pool_plan.lives], until)
-    return Plan(now, until, assumed, pools, nodes)
+    return Plan(now, until, assumed, pools, nodes, find_failed_nodes(initial_states, nodes))
 
 
 def sort_by_rotation_time(nodes: Sequence[SimulatedNode], until: datetime) -> list[SimulatedNode]:

@@ -17,6 +17,7 @@ from typing import Final
 from forecast.model import causes
 from forecast.model.attempts import TICK
 from forecast.model.event_queue import ForecastTooLarge
+from forecast.model.failed_nodes import FailedNode, affecting, find_failed_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
@@ -63,6 +64,8 @@ class RequestEstimate:
     """The instructions that, all together, let more nodes meet the deadline in a simulation."""
     still_late: frozenset[str] = frozenset()
     """The NodeClaims that miss the deadline even with the ``changes``."""
+    failed: Sequence[FailedNode] = ()
+    """The failed nodes on whose retries the outcomes depend."""
 
     @property
     def late(self) -> list[Outcome]:
@@ -120,7 +123,9 @@ def estimate_request(
             changes, still_late = find_changes(fleet, late, trials)
     pools = filter(None, map(fleet.pool, request.pools))
     obstacles = {pool.name: tuple(_pool_obstacles(fleet, pool, now)) for pool in pools}
-    return RequestEstimate(outcomes, by, obstacles, changes, still_late)
+    all_lives = (life for pool, own in unsimulated.items() for life in lives.get(pool) or own)
+    failed = affecting(find_failed_nodes(states, all_lives), lambda claim: claim.name in names)
+    return RequestEstimate(outcomes, by, obstacles, changes, still_late, failed)
 
 
 def _span_of(claims: Iterable[Claim], now: datetime) -> timedelta:

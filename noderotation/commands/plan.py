@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 
 import click
@@ -25,7 +26,7 @@ from noderotation.output import rollout, rollout_json
 from noderotation.output.answers.render import render_answer
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import printable
-from noderotation.output.rollout import Answer, confirmation
+from noderotation.output.rollout import CANNOT_TELL, Answer, confirmation
 from noderotation.output.text import plan_text
 from noderotation.page.document import render_html, render_svg
 from noderotation.progress import progress_reporter
@@ -71,7 +72,8 @@ def command(
     The exit status is 1 if a node will expire before its RotationPolicy rotates it, or if the plan
     reports a problem that stops all rotations in a NodePool. With --pool, --node, --namespace, --workload or
     --next-window, only the selected nodes count. With --rotate-image or --by, it is 1 if a requested
-    node is late or is never replaced.
+    node is late or is never replaced. It is 3 if only a successful retry of a failed rotation
+    avoids the status 1.
     """
     is_narrowed = question != Question()
     if is_narrowed and output in {"html", "svg"}:
@@ -97,8 +99,9 @@ def command(
         fields = plan_json(forecast()) if output == "json" else {}
         text = rollout.as_text(result, complete=complete)
         print_result(output, {**fields, "request": rollout_json.as_json(result)}, text)
-        raise click.exceptions.Exit(1 if result.estimate.late else 0)
+        raise click.exceptions.Exit(rollout.exit_status(result.estimate))
     result = _with_preview_note(result, answer, output) if answer else result
+    until = result.plan.until
     if output in {"html", "svg"}:
         drawn = result.plan if result.has_policy else result.alone
         click.echo((render_html(result) if output == "html" else render_svg(drawn)).encode())
@@ -111,10 +114,18 @@ def command(
             selection = select(result, question)
         except SelectionError as error:
             raise click.BadParameter(str(error), param_hint=error.flag) from None
+        until = selection.until or until
         whole, result = result, narrow(result, selection) if is_narrowed else result
         click.echo(render_answer(whole, result, selection, output, complete=complete))
-    if result.is_bad:
-        raise click.exceptions.Exit(1)
+    raise click.exceptions.Exit(_exit_status(result, until))
+
+
+def _exit_status(report: Report, until: datetime) -> int:
+    if report.is_bad:
+        return 1
+    if any(node.first_expiry < until for node in report.plan.failed):
+        return CANNOT_TELL
+    return 0
 
 
 def _show_share(progress: Callable[[str], None], fraction: float) -> None:

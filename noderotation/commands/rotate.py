@@ -211,8 +211,8 @@ def command(
             )
     print_result(output, rollout_json.as_json(answer), text)
     _print_commands(() if output == "json" else answer.commands)
-    if dry_run and by and answer.estimate.late:
-        raise click.exceptions.Exit(1)
+    if dry_run and by:
+        raise click.exceptions.Exit(rollout.exit_status(answer.estimate))
 
 
 def _check_now(*, cancel: bool, asks: bool) -> None:

@@ -19,7 +19,7 @@ from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
-from noderotation.output import closing, move_first, words
+from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
@@ -48,6 +48,7 @@ def plan_json(report: Report) -> JsonObject:
     return {
         "at": plan.now,
         "until": plan.until,
+        **failed_nodes.failed_fields(plan.failed),
         "summary": {
             "rotations": len(rotations),
             "missed": len(missed),

@@ -21,6 +21,7 @@ from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.reasons import Reason
+from noderotation.output import failed_nodes
 from noderotation.output.layout import SCREEN_HEIGHT, Screen
 from noderotation.output.rollout_problems import (
     ABOUT_PODS,
@@ -29,6 +30,8 @@ from noderotation.output.rollout_problems import (
     groups_of,
 )
 
+CANNOT_TELL: Final = 3
+"""The exit status of an answer that is good only if a failed rotation succeeds in a retry."""
 _NEED_NO_OBSTACLE: Final = ABOUT_PODS | {Reason.OPTED_OUT}
 """The causes that have nothing to do with the obstacles of the whole NodePool."""
 _REPEAT_AN_OBSTACLE: Final = frozenset(
@@ -75,6 +78,13 @@ _EVER_BRIEFER: Final = (
 )
 
 
+def exit_status(estimate: RequestEstimate) -> int:
+    """Return the exit status of a command that previews the request."""
+    if estimate.late:
+        return 1
+    return CANNOT_TELL if estimate.failed else 0
+
+
 def warning_lines(request: Request) -> list[str]:
     """Return the warnings that are printed before the request is saved."""
     return [
@@ -92,7 +102,7 @@ def as_text(answer: Answer, *, complete: bool) -> str:
     flags = "--all" if answer.is_preview else "--dry-run --all"
     head, body = list[str](), list[str]()
     for brevity in _EVER_BRIEFER:
-        summary = _summary(answer, with_context=brevity.context)
+        summary = _summary(answer, brevity)
         head = [line for text in summary for line in screen.wrap(text)]
         body = [line for text in _problems(answer, brevity) for line in screen.wrap(text, "- ")]
         body += tail
@@ -103,12 +113,17 @@ def as_text(answer: Answer, *, complete: bool) -> str:
     return "\n".join([*head, *(warnings if answer.is_preview else ()), *body])
 
 
-def _summary(answer: Answer, *, with_context: bool) -> Iterator[str]:
+def _summary(answer: Answer, brevity: _Brevity) -> Iterator[str]:
+    with_context = brevity.context
     estimate = answer.estimate
     outcomes, by = estimate.outcomes, estimate.by
     done = [each for each in outcomes if not each.is_late(by)] if by else unblocked(outcomes)
     if by and outcomes:
         yield _verdict(answer)
+    elif len(estimate.failed) > min(brevity.details, 1):
+        yield failed_nodes.headline(estimate.failed)
+    for node in estimate.failed[: brevity.details]:
+        yield failed_nodes.describe(node, answer.zone)
     if with_context or not (by and answer.is_preview):
         yield confirmation(answer)
     yield now_sentence(answer)
@@ -119,7 +134,9 @@ def _summary(answer: Answer, *, with_context: bool) -> Iterator[str]:
             f"No RotationPolicy selects {all_named('NodePool', pools)}, so noderotation rotates no node"
             " there." + " Run `noderotation suggest` to get a policy." * (not estimate.changes)
         )
-    yield finish_sentence(done, len(outcomes), answer.zone)
+    yield failed_nodes.conditional(
+        finish_sentence(done, len(outcomes), answer.zone), estimate.failed
+    )
     if with_context:
         yield karpenter_sentence(done)
 
@@ -149,8 +166,12 @@ def _verdict(answer: Answer) -> str:
     estimate = answer.estimate
     total, when = len(estimate.outcomes), local(estimate.by, answer.zone)
     if estimate.late:
-        return f"No: {len(estimate.late):,} of {counted(total, 'node')} will miss the deadline of {when}."
+        text = f"No: {len(estimate.late):,} of {counted(total, 'node')} will miss the deadline of {when}."
+        return f"{failed_nodes.headline(estimate.failed)} {text}" if estimate.failed else text
     claim = f"{_all_nodes(total)} will be replaced by {when}"
+    if estimate.failed:
+        promise = failed_nodes.conditional(claim, estimate.failed)
+        return f"Cannot tell: {failed_nodes.headline(estimate.failed)} {promise}."
     if answer.request.warnings:
         return causes.as_sentence(f"{claim}, but the image will probably stay in use")
     return f"Judging by the incomplete input, {claim}." if answer.is_partial else f"Yes: {claim}."
@@ -237,9 +258,8 @@ def _change_lines(estimate: RequestEstimate, screen: Screen) -> list[str]:
     total, left = len(estimate.outcomes), len(estimate.still_late)
     nodes = f"{total - left:,} of {total:,} nodes" if left else _all_nodes(total)
     changes = "these changes" if estimate.changes[1:] else "this change"
-    lines = screen.wrap(
-        f"With {changes}, {nodes} meet{'s' * (total - left == 1)} the deadline (tested by simulation):"
-    )
+    heading = f"With {changes}, {nodes} meet{'s' * (total - left == 1)} the deadline (tested by simulation):"
+    lines = screen.wrap(failed_nodes.conditional(heading, estimate.failed))
     return lines + [
         line for text in estimate.changes for line in screen.wrap(text, "  ", "    ", most=3)
     ]

@@ -12,6 +12,7 @@ from forecast.model.request_outcomes import (
     last_end,
     unblocked,
 )
+from noderotation.output import failed_nodes
 from noderotation.output.rollout import Answer
 from noderotation.output.rollout_problems import (
     POOL_WIDE,
@@ -24,6 +25,7 @@ def as_json(answer: Answer) -> dict[str, object]:
     """Return the answer for scripts."""
     selectors, request, estimate = answer.selectors, answer.request, answer.estimate
     obstacles = [answer.failure] if answer.failure else []
+    obstacles += (failed_nodes.describe(node, answer.zone) for node in estimate.failed)
     for pool, texts in estimate.obstacles.items():
         is_named = selectors.pool or selectors.claim
         obstacles += (text if is_named else f"NodePool {pool}: {text}" for text in texts)
@@ -37,6 +39,7 @@ def as_json(answer: Answer) -> dict[str, object]:
     }
     urgent = {"nowUntil": request.now_until, "commands": answer.commands}
     return {
+        **failed_nodes.failed_fields(estimate.failed),
         **subject_json(selectors, [claim.name for claim in request.claims if not claim.deleting]),
         "nodePools": request.pools,
         "dryRun": answer.is_preview,

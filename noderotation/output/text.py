@@ -14,7 +14,7 @@ from forecast.model.demand import WindowDemand
 from forecast.model.plan import Plan, PoolPlan
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
-from noderotation.output import closing, words
+from noderotation.output import closing, failed_nodes, words
 from noderotation.output.comparison import comparison_lines, cost_sentence
 from noderotation.output.harms import harms_of
 from noderotation.output.layout import printable, table_lines
@@ -31,7 +31,10 @@ _SHORT_ANSWERS: Final = (
 def plan_text(report: Report) -> str:
     """Return the text that ``noderotation plan --all`` prints: nodes, windows, problems and a summary."""
     plan = report.plan
-    blocks = [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
+    blocks = [
+        [failed_nodes.describe(node, report.zone_of(node.life.claim.pool))] for node in plan.failed
+    ]
+    blocks += [_node_table(plan), *(_window_table(pool, plan) for pool in plan.pools)]
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
     blocks += risk_blocks(report)
     findings = [words.finding_line(row) for row in report.findings]
@@ -44,7 +47,7 @@ def plan_text(report: Report) -> str:
         [f"Worst finding ({harm.code}): {harm.message}" for harm in islice(harms_of(report), 1)]
     )
     blocks.append([cost_sentence(report.comparison)] if plan.lives else [])
-    blocks.append([f"{words.sums(plan, report.fleet)}.", f"{words.verdict(plan)}."])
+    blocks.append([f"{words.sums(plan, report.fleet)}.", f"{words.title(plan)}."])
     return "\n\n".join("\n".join(map(printable, block)) for block in blocks if block)
 
 

@@ -35,7 +35,7 @@ from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads
-from noderotation.output import move_first
+from noderotation.output import failed_nodes, move_first
 
 EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"
 _OUTCOME_ORDER: Final = {EXPIRED: -2, FALLBACK: -1, STAYS: 1}
@@ -226,6 +226,13 @@ def verdict(plan: Plan) -> str:
     return f"{subject} halted. {_deadline_verdict(plan)}"
 
 
+def title(plan: Plan) -> str:
+    """Return the verdict for a heading, after the names of the nodes whose last attempt has failed."""
+    if not plan.failed:
+        return verdict(plan)
+    return f"{failed_nodes.headline(plan.failed)} {verdict(plan)}"
+
+
 def not_counting(expiries: list[int]) -> str:
     """Return the end of a verdict, given the number of expiries in each NodePool without a policy."""
     count = "1 expiry" if sum(expiries) == 1 else f"{sum(expiries):,} expiries"
@@ -251,7 +258,9 @@ def _deadline_verdict(plan: Plan) -> str:
         if fates[FALLBACK]
         else ""
     )
-    return f"No node will expire in the next {span}{fallback_note}"
+    return failed_nodes.conditional(
+        f"No node will expire in the next {span}{fallback_note}", plan.failed
+    )
 
 
 def sums(plan: Plan, fleet: Fleet | None = None) -> str:

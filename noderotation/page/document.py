@@ -20,7 +20,8 @@ from forecast.model.pool_status import pool_status_of
 from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
-from noderotation.output import words
+from noderotation.output import failed_nodes, words
+from noderotation.output.answers.parts import drift_headline
 from noderotation.output.comparison import measure_rows
 from noderotation.output.harms import harms_of
 from noderotation.output.layout import printable
@@ -40,6 +41,7 @@ _TEMPLATES: Final = Environment(
 )
 _TEMPLATES.globals.update(
     words=words,
+    failed_nodes=failed_nodes,
     counted=counted,
     local=local,
     roughly=roughly,
@@ -70,7 +72,7 @@ def render_html(report: Report, *, live: bool = False) -> str:
         windows=overview.coming_windows(pools),
         measures=measure_rows(report.comparison),
         worst=next(harms_of(report), None),
-        drift=f"{drift_outlook.headline(report.drift)} {drift_outlook.advice(report.drift)}".strip(),
+        drift=f"{drift_headline(report)} {drift_outlook.advice(report.drift)}".strip(),
         baseline=drift_outlook.baseline_caveat(report.drift),
         groups=group_by_cause(report, pools),
         id_of=_id_of,

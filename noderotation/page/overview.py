@@ -101,11 +101,14 @@ def pool_rows(report: Report) -> list[PoolRow]:
     """Return a row for each NodePool, with the most serious outlook first."""
     planned = {each.pool.name: each for each in report.plan.pools}
     fatal = {row.pool for row in report.findings if row.finding.severity == FATAL}
+    retried = {claim.pool for node in report.plan.failed for claim in node.affected}
     rows = []
     for alone in report.alone.pools:
         name = alone.pool.name
         plan, is_selected = planned.get(name, alone), name in planned
         level, outlook = _outlook(plan, is_selected=is_selected, is_fatal=name in fatal)
+        if level == GOOD and name in retried:
+            level, outlook = WARNING, "Depends on a retry"
         if level == GOOD and (harm := _harm_to_pods(report.comparison.expected.pools[name])):
             level, outlook = WARNING, harm
         measures = (report.comparison.drain_only or report.comparison.alone).pools[name]
@@ -161,7 +164,7 @@ def verdict(report: Report, rows: Sequence[PoolRow]) -> tuple[str, str]:
         share = f"{total.in_working_hours:,}" if total.in_working_hours else "none"
         by_day = f", {share} of them in working hours" if total.drained else ""
         return level, f"With Karpenter alone, {nodes} will {verb} in the next {span}{by_day}"
-    sentence = words.verdict(report.plan)
+    sentence = words.title(report.plan)
     if unselected:
         sentence += words.not_counting([len(row.expiries) for row in unselected])
     return level, sentence

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from forecast import drift_outlook
 from forecast.model import causes
 from forecast.model.draining import describe_drains
-from forecast.model.move_status import returned_nodes_of
+from forecast.model.failed_nodes import FailureKind
 from forecast.model.obstacles import DRAIN_FORCED
 from forecast.model.overdue import overdue_nodes
 from forecast.model.policy_changes import SHORT_OF_TIME
@@ -18,7 +18,7 @@ from forecast.wording import counted
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.wording import return_advice
-from noderotation.output import words
+from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.harms import pod_harms
 from noderotation.output.layout import Block, Items
@@ -47,7 +47,7 @@ def one_node(
     if life.soak_wait is not None and cause is None:
         soak = Cause(Reason.DRIFT_SOAK)
         yield f"It waits, because {causes.meaning(soak.code)}. {causes.advice_for(soak, claim.pool)}"
-    yield from _return_sentences(report, life)
+    yield from _return_advice(report)
     yield from _drift_sentences(report, life)
     yield parts.fatal_findings(report)
     if (policy := report.policy_of(claim.pool)) is not None:
@@ -79,14 +79,11 @@ def _overdue_sentences(
         yield text
 
 
-def _return_sentences(report: Report, life: SimulatedNode) -> Iterator[str]:
-    """Yield why the node's move went back, and when the next attempt can start."""
-    for each in report.plan.pools:
-        if each.policy is None:
-            continue
-        for node in returned_nodes_of(report.fleet, each.pool, each.policy, report.plan.now):
-            if node.claim.name == life.claim.name:
-                yield f"{node.description} {return_advice(each.pool.name)}."
+def _return_advice(report: Report) -> Iterator[str]:
+    """Yield what to do about the return with which the answer begins."""
+    for node in report.plan.failed[:1]:
+        if node.last.kind is FailureKind.MOVE_RETURNED and not node.is_retrying:
+            yield f"{return_advice(node.life.claim.pool)}."
 
 
 def _drift_sentences(report: Report, life: SimulatedNode) -> Iterator[str]:
@@ -122,6 +119,8 @@ def _headline(report: Report, life: SimulatedNode) -> str:
         verb = (
             "has been rotating since" if life.rotation.start < report.plan.now else "is rotated on"
         )
+        if report.plan.failed and life.rotation.start >= report.plan.now:
+            name = f"{failed_nodes.condition(report.plan.failed)}, {name}"
         return f"{name} {verb} {start}." + (
             f" It would expire on {deadline}." if life.deadline else ""
         )

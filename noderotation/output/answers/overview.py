@@ -144,8 +144,12 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
     yield Items("finding", list(_exclusions(report)), wanted=4, is_urgent=True)
     yield from _findings(report)
     yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
-    yield measures_table(report.comparison, complete=complete)
-    yield from filter(None, [drift_outlook.baseline_caveat(report.drift)])
+    if complete or not report.plan.failed:
+        yield measures_table(report.comparison, complete=complete)
+        yield from filter(None, [drift_outlook.baseline_caveat(report.drift)])
+    else:
+        # The failed nodes take the table's place on the screen.
+        yield Items("cost", [cost_sentence(report.comparison)])
     yield Items("", [hours_sentence(report.comparison)], wanted=4)
     if pool is not None or complete:
         tonight = select(report, Question(pool, next_window=True))
@@ -225,7 +229,7 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [f"Worst finding ({worst.code}): {worst.message}"], required=1)
         yield Items("", [worst.advice] if worst.advice else [], wanted=3, is_urgent=True)
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
-    if drift := drift_outlook.headline(report.drift):
+    if drift := parts.drift_headline(report):
         yield GAP
         yield Items("finding", [drift], required=1)
         if advice := drift_outlook.advice(report.drift):

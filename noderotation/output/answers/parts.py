@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
+from forecast import drift_outlook
 from forecast.model import causes
 from forecast.model.moves import Outage
 from forecast.model.simulated_node import SimulatedNode
@@ -15,7 +16,7 @@ from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
-from noderotation.output import words
+from noderotation.output import failed_nodes, words
 from noderotation.output.layout import Block, Items, Table
 from noderotation.output.pod_risks import risk_blocks, risk_summaries
 
@@ -80,11 +81,22 @@ def downtime_headline(report: Report) -> str:
         return ""
     count = comparison.expected.total.workloads_down
     text = f"{counted(count, 'workload') if count else 'No workload'} will go down {period(report)}"
+    if not count:
+        text = failed_nodes.conditional(text, report.plan.failed)
     if comparison.expected is comparison.alone:
         return f"{text}."
     return (
         f"{text}, against {comparison.alone.total.workloads_down or 'none'} with Karpenter alone."
     )
+
+
+def drift_headline(report: Report) -> str:
+    """Return how many nodes are Drifted and when they are replaced, or "" if none is Drifted."""
+    text = drift_outlook.headline(report.drift)
+    affected = (claim for node in report.plan.failed for claim in node.affected)
+    if text and any(claim.drifted for claim in affected):
+        return f"{text} That assumes that no attempt fails again."
+    return text
 
 
 def fatal_findings(report: Report) -> Items:

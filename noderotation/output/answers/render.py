@@ -5,9 +5,11 @@ from __future__ import annotations
 from forecast.report import Report
 from forecast.selection import Selection
 from noderotation.console import to_json
+from noderotation.output import failed_nodes
 from noderotation.output.answers import namespace, node, overview, window, workload
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import (
+    GAP,
     SCREEN,
     SCREEN_HEIGHT,
     Block,
@@ -26,9 +28,15 @@ def render_answer(
     Unless ``complete`` is true, lists are cut so that text and Markdown fit on one screen.
     """
     blocks = _blocks(whole, report, selection, complete=complete)
+    failed = report.plan.failed
+    zone = report.zone_of(failed[0].life.claim.pool if failed else "")
+    opening = failed_nodes.opening_blocks(failed, zone, complete=complete)
     if output == "json":
-        fields = {"answer": blocks[0], "selection": _selection_fields(report, selection)}
+        answer = f"{opening[0]} {blocks[0]}" if opening else blocks[0]
+        fields = {"answer": answer, "selection": _selection_fields(report, selection)}
         return to_json(fields | plan_json(report))
+    if opening:
+        blocks = [*opening, GAP, *blocks]
     screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
     blocks = blocks if complete else fit_to_screen(blocks, screen)
     if output == "markdown":

@@ -9,7 +9,7 @@ from forecast.report import Report
 from forecast.selection import Selection
 from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.output import words
+from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.layout import Block, Items
 
@@ -30,6 +30,12 @@ def next_window(
         )
     until = parts.when(report, selection.until, selection.pool or "")
     expiries = f"{counted(expiring, 'node') if expiring else 'No node'} will expire"
+    if not expiring:
+        end = selection.until or report.plan.until
+        at_risk = [node for node in report.plan.failed if node.first_expiry < end]
+        expiries = failed_nodes.conditional(expiries, at_risk)
+    if by_pool and others:
+        first = failed_nodes.conditional(first, report.plan.failed)
     yield f"{first} {expiries} by {until}."
     if drifted := sum(bool(life.drift) for life in lives):
         yield f"By then, Karpenter also replaces {counted(drifted, 'Drifted node')} on its own."
@@ -72,6 +78,9 @@ def window_sentences(report: Report, selection: Selection) -> Iterator[str]:
         )
         nodes = counted(count, "node") if count else "No node"
         text = f"{nodes} will be rotated in the {state}{owner} ({hours})."
+        if count:
+            failed = [node for node in report.plan.failed if node.life.claim.pool in names]
+            text = failed_nodes.conditional(text, failed)
         if not any(selection.windows[name].capacity for name in names):
             text += " An exclusion or a freeze covers that window."
         if window.end > report.plan.until:

@@ -17,7 +17,7 @@ from forecast.selection import Selection, pods_of
 from forecast.wording import counted, roughly
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.records import Workload
-from noderotation.output import words
+from noderotation.output import failed_nodes, words
 from noderotation.output.answers import parts
 from noderotation.output.answers.window import window_sentences
 from noderotation.output.comparison import hours_sentence
@@ -56,7 +56,7 @@ def one_workload(
             )
     else:
         fate = _fate(report, comparison.expected, workload, scope)
-        yield f"{workload.title} {fate}"
+        yield f"{_subject(report, workload)} {fate}"
         if report.has_policy:
             alone = _fate(report, comparison.alone, workload, scope)
             outcome = "result is the same." if alone == fate else f"{workload.kind} {alone}"
@@ -83,6 +83,14 @@ def one_workload(
         yield hours_sentence(comparison)
     if not report.has_policy:
         yield parts.SUGGEST
+
+
+def _subject(report: Report, workload: Workload) -> str:
+    """Return the workload's title, after the condition on which a forecast about it rests."""
+    is_up = any(replica.pod.ready for replica in report.comparison.replicas[workload])
+    if report.plan.failed and is_up:
+        return f"{failed_nodes.condition(report.plan.failed)}, {workload.title}"
+    return workload.title
 
 
 def _drift_sentences(report: Report) -> Iterator[str]:
