@@ -167,10 +167,10 @@ def test_a_crashing_scout_ends_the_attempt_and_the_node_waits_for_the_next_windo
 
 
 def test_the_successor_of_a_failed_move_can_be_examined_as_a_canary() -> None:
-    rules = policy("00:00-04:00", strategy="MoveFirst", rotateDrifted=True)
+    rules = policy("00:00-24:00", strategy="MoveFirst", rotateDrifted=True)
     _, nodepool, *others = scouting()
     nodepool["spec"]["disruption"] = {"budgets": [{"nodes": "0"}]}
-    plan = planned(rules, nodepool, *others, *pods("single", "a", 1), flags="--new-image")
+    plan = planned(rules, nodepool, *others, flags="--new-image")
     assert {each["nodeClaim"] for each in plan["rotations"]} == {"a", "new"}
 
 
