@@ -100,6 +100,11 @@ def limits_allow_a_new_node(candidate: Candidate) -> StartBlocker | None:
         "The rotation cannot start, because a successor would exceed the NodePool's "
         f"spec.limits for {', '.join(exceeded)}. Raise the limits"
     )
+    if candidate.situation.policy.successor_pools is not None:
+        detail += (
+            ", or check the other NodePools in surge.successorNodePools: each is halted, frozen or full,"
+            f" or cannot run all Pods of Node {candidate.claim.node_name}"
+        )
     return StartBlocker(Reason.NO_HEADROOM, detail=detail, limits=exceeded)
 
 
