@@ -73,6 +73,9 @@ def _follows(rule: str, released: Iterable[str]) -> bool:
 
 def _needs_a_new_field(rule: str, released: Mapping[str, Any]) -> bool:
     """Whether a CEL rule refuses only objects with a field that the release did not have."""
+    nested = re.fullmatch(r"!has\(self\.(\w+)\) \|\| !has\(self\.\1\.(.*)", rule)
+    if nested is not None and nested[1] in released.get("fields", ()):
+        return _needs_a_new_field(f"!has(self.{nested[2]}", released["fields"][nested[1]])
     match = re.fullmatch(r"!has\(self\.(\w+)\) \|\| [^?]*", rule)
     return match is not None and match[1] not in released.get("fields", (match[1],))
 

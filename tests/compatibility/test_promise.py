@@ -50,3 +50,10 @@ def test_there_may_be_more(released: Any, today: Any) -> None:
 )
 def test_nothing_may_go_or_change(released: Any, today: Any, says: str) -> None:
     assert list(broken(released, today, "it")) == [says]
+
+
+@pytest.mark.parametrize(("field", "is_a_break"), [("old", True), ("new", False)])
+def test_a_new_rule_may_concern_only_a_new_nested_field(field: str, *, is_a_break: bool) -> None:
+    released = {"fields": {"a": {"fields": {"old": 1}}}}
+    today = {**released, "refused unless": [f"!has(self.a) || !has(self.a.{field}) || x"]}
+    assert bool(list(broken(released, today, "it"))) is is_a_break

@@ -142,5 +142,5 @@ def test_every_reason_why_a_claim_is_passed_over_is_seen() -> None:
         "tooYoung", "deleting", "notReady", "noNode", "inBackoff", "inFlight", "unreadable",
         "optedOut", "disrupted", "noSuccessor", "endlessDrain", "workloadBusy",
         "jobProtected", "disruptionNotAllowed", "podProtected", "workloadDegraded", "healthUnknown",
-        "jobRunning", "moveNotPermitted", "waitingAfterReturn", "driftSoak",
+        "jobRunning", "moveNotPermitted", "waitingAfterReturn", "driftSoak", "halted", "outsideWindow",
     }  # fmt: skip

@@ -12,8 +12,6 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Self
 
-from typing_extensions import override
-
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
@@ -96,6 +94,7 @@ class PoolSituation:
         self.lane = lane
         self.suspended = suspended
         self.still_drains = still_drains
+        self._known_claims: Sequence[Claim] = ()
         self.rotated_claim = self.lane.anchor
         """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
@@ -118,7 +117,8 @@ class PoolSituation:
 
     def first_end_of(self, wait: Wait) -> datetime:
         """Return when a wait of all nodes ends for the first of them, as far as that is known."""
-        return wait.until
+        claims = (claim for claim in self._known_claims if not claim.deleting)
+        return min((self.timetable.cut_short(c, wait).until for c in claims), default=wait.until)
 
     @lazy
     def other_lanes(self) -> list[Lane]:
@@ -155,13 +155,9 @@ class Situation(PoolSituation):
             still_drains=still_drains,
         )
         self.obs = obs
+        self._known_claims = obs.claims
         self.loads = loads
         self._opted_out = opted_out
-
-    @override
-    def first_end_of(self, wait: Wait) -> datetime:
-        claims = (claim for claim in self.obs.claims if not claim.deleting)
-        return min((self.timetable.cut_short(c, wait).until for c in claims), default=wait.until)
 
     def knowing(self, loads: Mapping[str, Queued]) -> Situation:
         """Return the situation with the given loads, which change the plan but not the backlog."""
