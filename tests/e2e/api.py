@@ -52,6 +52,7 @@ PATHS = {
     "RotationRecord": "/apis/noderotation.io/v1alpha1/rotationrecords",
     "NodeInventory": "/apis/noderotation.io/v1alpha1/nodeinventories",
     "KWOKNodeClass": "/apis/karpenter.kwok.sh/v1alpha1/kwoknodeclasses",
+    "EC2NodeClass": "/apis/karpenter.k8s.aws/v1/ec2nodeclasses",
     "DecoratorController": "/apis/metacontroller.k8s.io/v1alpha1/decoratorcontrollers",
 }
 """All kinds that the tests read or write without kubectl."""

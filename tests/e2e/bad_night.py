@@ -22,6 +22,7 @@ from tests.scenarios.recommended import (
 )
 
 IMAGE = f"{Registry.HOST}/work:1"
+_NFS: Object = {"nfs": {"server": "nfs.example.com", "path": "/"}}
 KARPENTER_ACTS_WITHIN = 75
 """Seconds. Karpenter looks for a node to consolidate every 10 seconds, and validates its choice for 15.
 It also spares a node for 20 seconds after it has planned a Pod for that node."""
@@ -57,7 +58,7 @@ class BadNight:
     def database(self, name: str, cpu: str) -> Object:
         """Create a ReadWriteOnce volume, and return a StatefulSet whose only Pod uses it."""
         workload = self.deployment(name, cpu) | {"kind": "StatefulSet"}
-        self.stage.api.apply_objects(*_volume(name_of(workload)))
+        self.stage.api.apply_objects(*volume_and_claim(name_of(workload), _NFS))
         volume = {"name": "data", "persistentVolumeClaim": {"claimName": name_of(workload)}}
         workload["spec"]["template"]["spec"]["volumes"] = [volume]
         return workload
@@ -167,14 +168,15 @@ class BadNight:
         return [pod for pod in self.world.pods() if is_ready(pod)]
 
 
-def _volume(name: str) -> list[Object]:
+def volume_and_claim(name: str, source: Object) -> list[Object]:
+    """Return a ReadWriteOnce volume with the fields of ``source``, and the claim that binds it."""
     size = {"storage": "1Gi"}
     common = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
     volume = {
         "apiVersion": "v1",
         "kind": "PersistentVolume",
         "metadata": {"name": name},
-        "spec": {**common, "capacity": size, "nfs": {"server": "nfs.example.com", "path": "/"}},
+        "spec": {**common, "capacity": size, **source},
     }
     claim = {
         "apiVersion": "v1",

@@ -22,7 +22,7 @@ from tests.e2e.drain.certificates import make_certificates
 from tests.e2e.instance_types import write_instance_types
 from tests.e2e.planning import PlanningTimes
 from tests.e2e.processes import Child, answers, free_ports
-from tests.e2e.programs import OLDEST_KARPENTER, karpenter_source, source
+from tests.e2e.programs import OLDEST_KARPENTER, karpenter_source, kwok_source
 from tests.e2e.stages import write_stages
 
 ISSUER = "https://kubernetes.default.svc"
@@ -202,9 +202,7 @@ class ControlPlane:
         return child, answers(f"https://127.0.0.1:{port}/healthz", certificate)
 
     def _kwok(self, port: int) -> Begun:
-        stages = write_stages(
-            source("kwok", "sigs.k8s.io/kwok") / "kustomize" / "stage", self.logs / "stages.yaml"
-        )
+        stages = write_stages(kwok_source() / "kustomize" / "stage", self.logs / "stages.yaml")
         child = self._child(
             "kwok",
             (

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import TypeAlias
 
@@ -35,11 +35,18 @@ def playing_nights(
         finally:
             night.remove()
 
-    drain = GracefulDrain(plane, installation)
-    with ExitStack() as stack:
-        drain.install()
-        stack.callback(drain.remove)
-        stack.enter_context(drain.serving(settings={"NODEROTATION_PROTECT_LAST_REPLICA": "true"}))
-        plays = Plays({name: partial(play, name) for name in nights}, len(nights))
-        stack.callback(plays.close)
+    by_name = {name: partial(play, name) for name in nights}
+    with recommended_drain(plane, installation), closing(Plays(by_name, len(by_name))) as plays:
         yield plays
+
+
+@contextmanager
+def recommended_drain(plane: ControlPlane, installation: Installation) -> Iterator[None]:
+    """Run the graceful drain with ``protectLastReplica`` until the end of ``with``."""
+    drain = GracefulDrain(plane, installation)
+    drain.install()
+    try:
+        with drain.serving(settings={"NODEROTATION_PROTECT_LAST_REPLICA": "true"}):
+            yield
+    finally:
+        drain.remove()

@@ -71,6 +71,12 @@ NODE_PROGRAMS = (
     Program("kube-proxy", "node", "k8s.io/kubernetes/cmd/kube-proxy", "KUBE_PROXY", VERSIONED),
 )
 """Only ``make e2e-node`` needs these programs."""
+AWS_MODULE = "github.com/aws/karpenter-provider-aws"
+AWS_PROVIDER = Program(
+    "karpenter-aws", "karpenter-aws", f"{AWS_MODULE}/cmd/controller", "KARPENTER_AWS"
+)
+AWS_PROGRAMS = (*(program for program in PROGRAMS if program.name != "karpenter"), AWS_PROVIDER)
+"""The programs of ``make e2e-aws``, in which the AWS provider replaces the KWOK provider."""
 
 
 def cache_directory(environment: Mapping[str, str]) -> Path:
@@ -123,6 +129,16 @@ def source(module: str, path: str) -> Path:
 def karpenter_source() -> Path:
     """Return the folder with the CRDs and the KWOK provider of the Karpenter that the tests run."""
     return source(KARPENTER_MODULE, "sigs.k8s.io/karpenter")
+
+
+def kwok_source() -> Path:
+    """Return the folder with the stages of KWOK."""
+    return source("kwok", "sigs.k8s.io/kwok")
+
+
+def aws_provider_source() -> Path:
+    """Return the folder with the CRDs of Karpenter's AWS provider."""
+    return source(AWS_PROVIDER.module, AWS_MODULE)
 
 
 def _existing(variable: str, value: str) -> Path:
