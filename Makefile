@@ -103,6 +103,10 @@ e2e-upgrade: $(VENV)/.wheel ## upgrade from the previous release during rotation
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
 	$(VENV)/bin/python -P tests/node/launch.py tests/node $(ARGS)
 
+.PHONY: e2e-aws
+e2e-aws: $(VENV)/.wheel ## rotate nodes with Karpenter's real AWS provider and a mock of AWS (needs Go, unshare and ip)
+	$(VENV)/bin/python -P tests/aws/launch.py tests/aws $(ARGS)
+
 .PHONY: e2e-requests
 e2e-requests: $(VENV)/.wheel ## count the requests that fail while Karpenter or noderotation replaces a real node (needs the same as e2e-node)
 	$(VENV)/bin/python -P tests/node/launch.py tests/node/traffic/nights.py $(ARGS); \
