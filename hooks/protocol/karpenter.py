@@ -70,6 +70,8 @@ from hooks.rotation.model.urgent import UrgentRequest
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
+_DRAINED: Final = ("Drained", "InstanceTerminating")
+"""The conditions that show the end of a drain. Older releases of Karpenter set only the second."""
 _DISRUPTION_REASON: Final = "DisruptionReason"
 _REBOOTING: Final = "Rebooting"
 _NODES: Final = "nodes"
@@ -104,12 +106,17 @@ def parse_nodepool(value: object) -> Pool:
     return pool_from(from_object(PoolShape, value))
 
 
+def parse_listed_nodeclaim(value: object) -> Claim:
+    """Parse only those fields of a NodeClaim that a sync also reads from its request."""
+    return claim_from(from_object(ClaimShape, value))
+
+
 def parse_nodeclaim(value: object) -> Claim:
     """Parse a NodeClaim, including its requirements, capacity, allocatable resources and conditions.
 
     Raises ShapeError if ``value`` is not a valid NodeClaim.
     """
-    claim = claim_from(from_object(ClaimShape, value))
+    claim = parse_listed_nodeclaim(value)
     details = from_object(ClaimDetails, value)
     spec, status = details.get("spec") or {}, details.get("status") or {}
     allocatable = status.get("allocatable")
@@ -157,7 +164,8 @@ def claim_from(shape: ClaimShape) -> Claim:
         ready=is_true.get(READY, False),
         registered=is_true.get(_REGISTERED, False),
         drifted=is_true.get(_DRIFTED, False),
-        drifted_at=_drifted_at(conditions) if is_true.get(_DRIFTED) else None,
+        drifted_at=_true_since(conditions, _DRIFTED) if is_true.get(_DRIFTED) else None,
+        drained_at=_true_since(conditions, *_DRAINED) if deleting_since else None,
         node_name=node_name,
         hostname=labels.get("hostname") or node_name,
         pool=labels.get("pool", ""),
@@ -195,10 +203,11 @@ def claim_from(shape: ClaimShape) -> Claim:
     )
 
 
-def _drifted_at(conditions: Sequence[ClaimCondition]) -> datetime | None:
-    drifted = next(each for each in conditions if each["type"] == _DRIFTED)
-    at = parse_timestamp(drifted.get("since"))
-    return at if isinstance(at, datetime) else None
+def _true_since(conditions: Sequence[ClaimCondition], *kinds: str) -> datetime | None:
+    """Return when the first of the conditions of these types became true, or None if that is unknown."""
+    true = (e for e in conditions if e["type"] in kinds and e["status"] == CONDITION_TRUE)
+    times = (parse_timestamp(each.get("since")) for each in true)
+    return min((at for at in times if isinstance(at, datetime)), default=None)
 
 
 def _disruption(conditions: Sequence[ClaimCondition]) -> str:

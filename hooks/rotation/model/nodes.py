@@ -54,6 +54,8 @@ class Claim:
     drifted: bool = False
     drifted_at: datetime | None = None
     """When the NodeClaim became Drifted, or None if it is not Drifted or the time is unknown."""
+    drained_at: datetime | None = None
+    """When Karpenter finished the drain, after which the instance can take many minutes to shut down."""
     node_name: str = ""
     hostname: str = ""
     """The NodeClaim's ``kubernetes.io/hostname`` label, or the name of its Node if the label is missing."""
@@ -173,6 +175,11 @@ class Node:
     closed_for: str | None = None
     """The name of the NodeClaim whose move has closed the Node."""
     deregistered_at: ParsedTime = None
+
+    @property
+    def pool(self) -> str:
+        """The name of the Node's NodePool, or "" if it has none."""
+        return self.labels.get(names.NODEPOOL_LABEL, "")
 
     @property
     def closed(self) -> bool:
