@@ -37,5 +37,6 @@ SITUATIONS = {
     "zone-lacks-spot": Situation(4, "500m", "512Mi", shortage=old_zone_lacks_spot),
     "few-pod-slots": Situation(6, "100m"),
     "thirty-tiny-pods": Situation(30, "10m", "32Mi"),
+    "fifty-tiny-pods": Situation(50, "10m", "32Mi"),
     "oversized-node": Situation(12, "50m", departed_cpu="12"),
 }

@@ -31,22 +31,30 @@ def _create_old_node(run: Run) -> None:
     night = run.night
     situation = run.situation
     night.add_node_class(private_network=situation.shortage is not None)
-    night.add_pool(*situation.requirements)
     half = situation.pods // 2
     apps = (
         night.app("a", situation.cpu, half, situation.memory),
         night.app("b", situation.cpu, situation.pods - half, situation.memory),
     )
-    if situation.departed_cpu is None:
-        night.run(*apps)
-    else:
-        departing = night.app("departing", situation.departed_cpu)
-        night.run(departing)
-        night.run(*apps)
-        night.remove_workload(departing)
+    departing = []
+    if situation.departed_cpu is not None:
+        departing.append(night.app("departing", situation.departed_cpu))
+    # If the NodePool came first, Karpenter could launch a node before it has seen all Pods.
+    night.api.apply_objects(*apps, *departing)
+    pods = situation.pods + len(departing)
+    night.wait_until("all Pods are unschedulable", lambda: _count_unschedulable(night) == pods)
+    night.add_pool(*situation.requirements)
+    night.run(*apps, *departing)
+    for workload in departing:
+        night.remove_workload(workload)
     (old,) = night.old_instances
     if situation.shortage is not None:
         night.cloud.sell_out(night.network, partial(situation.shortage, old.offering))
+
+
+def _count_unschedulable(night: AwsNight) -> int:
+    conditions = [one for pod in night.world.pods() for one in pod["status"].get("conditions", ())]
+    return sum(condition.get("reason") == "Unschedulable" for condition in conditions)
 
 
 def _let_karpenter_replace(run: Run) -> None:
