@@ -81,7 +81,7 @@ def two_architectures(night: AwsNight) -> None:
 
 
 def bad_ami(night: AwsNight) -> None:
-    """The scout goes back and both old nodes stay. Pinning the old release is the whole repair."""
+    """The scout goes back. Neither the rollback nor a later release needs a command."""
     night.add_node_class()
     night.add_pool(TWO_CPUS)
     with night.stage.probing():
@@ -104,6 +104,15 @@ def bad_ami(night: AwsNight) -> None:
         assert night.stopped() == ["web"]
         assert night.running() == night.old_instances
 
+        night.pin(NEW_RELEASE)
+        night.await_rotation()
+        assert [instance.image.release for instance in night.running()] == [NEW_RELEASE] * 2
+
+
+def _has_drifted_node(night: AwsNight) -> bool:
+    claims = night.api.find("NodeClaim", labelSelector=f"pool={night.name}")
+    return any(has_condition(claim, "Drifted") for claim in claims)
+
 
 def _traces_of_failure(night: AwsNight) -> list[str]:
     traces = []
@@ -112,8 +121,7 @@ def _traces_of_failure(night: AwsNight) -> list[str]:
         traces.append("the NodePool records a return")
     if annotation(pool, VERIFICATION_FAILED):
         traces.append("the NodePool is halted")
-    claims = night.api.find("NodeClaim", labelSelector=f"pool={night.name}")
-    if any(has_condition(claim, "Drifted") for claim in claims):
+    if _has_drifted_node(night):
         traces.append("a node is Drifted")
     for node in night.api.find("Node", labelSelector=f"pool={night.name}"):
         if annotation(node, DO_NOT_DISRUPT):
@@ -162,8 +170,14 @@ def slow_shutdown(night: AwsNight) -> None:
     night.run(night.app("web", OVER_HALF_A_NODE, replicas=2))
     for instance in night.old_instances:
         instance.shuts_down_slowly = True
-    night.govern()
     night.pin(NEW_RELEASE)
+    night.wait_until("a node is Drifted", lambda: _has_drifted_node(night))
+    # Nodes that drift this young look like a drift loop. Without a request, noderotation would
+    # therefore finish the first rotation before it starts another.
+    for claim in night.world.claims():
+        due = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
+        night.api.patch("NodeClaim", claim, due)
+    night.govern()
 
     def shutting_down() -> int:
         return sum(instance.state == "shutting-down" for instance in night.old_instances)
