@@ -86,6 +86,9 @@ def current_attempt(
         attempt = replace(attempt, mode=_MOVE_FIRST)
     attempt = with_return(attempt, pool, claim.name, NEVER)
     new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
+    if new is None and attempt.successor is not None and claim.surge_claim:
+        # The successor is in another NodePool.
+        return replace(attempt, successor=replace(attempt.successor, node_claim=claim.surge_claim))
     if new is None:
         return attempt
     return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))

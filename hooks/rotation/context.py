@@ -50,7 +50,6 @@ from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.selection.loads import LoadReader
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import WorkloadReservation, reservations_of_others
-from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import placeholder_name_for
 from hooks.rotation.successor.pre_pull_pod import pre_pull_name_for
 
@@ -392,13 +391,12 @@ class GovernedRotation(Rotation):
         )
         return tuple(other for other in reservations if other.workloads & self.lane.workloads)
 
-    def pool_for_successor(self, own: Pool, node: Node) -> Pool:
-        """Return the NodePools that may provide the successor of the old Node, merged into ``own``."""
+    def pools_for_successor(self, old: Node) -> list[Pool]:
+        """Return the NodePools among which Karpenter may choose the successor of the old Node."""
         if self.policy.successor_pools is None:
-            return own
-        pods = pods_with_volumes(self.reader, node.name)
-        choice = choose_pools(self.view.obs, self.reader, self.policy, self.claim, node, pods)
-        return merge_pools(own, choice)
+            return [self.pool]
+        pods = pods_with_volumes(self.reader, old.name)
+        return choose_pools(self.view.obs, self.reader, self.policy, self.claim, old, pods)
 
     @lazy
     def pods_to_move(self) -> list[Pod]:

@@ -28,7 +28,7 @@ from hooks.rotation.checks.workload_checks import workloads_not_reserved
 from hooks.rotation.model.closing import ClosingCheck
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Node, Taint
+from hooks.rotation.model.nodes import Taint
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Jobs
 from hooks.rotation.model.reader import CachingReader, Reader
@@ -39,7 +39,9 @@ from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.successor.node_fit import term_matches_pod
-from hooks.rotation.successor.nodepool_limits import exceeded_limits, with_minimum_cpus
+from hooks.rotation.successor.nodepool_limits import (
+    is_at_limits,
+)
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
 from hooks.rotation.successor.taints import first_untolerated_taint
@@ -69,11 +71,6 @@ def pool_obstacle(situation: Situation) -> str:
 def can_add_nodes(pool: Pool) -> bool:
     """Return whether Karpenter provisions nodes for Pending Pods in the NodePool, within its limits."""
     return not (pool.static or pool.not_ready or pool.not_registering)
-
-
-def is_at_limits(pool: Pool, node: Node) -> bool:
-    """Return whether the NodePool's limits leave no room for another node like ``node``."""
-    return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
 
 
 def can_spare_node(candidate: Candidate) -> bool:

@@ -21,11 +21,15 @@ from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.selectors import format_selector, matches
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.policy.unrotatable import is_at_limit, is_retired
+from hooks.rotation.policy.unrotatable import is_retired
+from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.halt import halt_of
+from hooks.rotation.successor.affinity import PLATFORM_LABELS
 from hooks.rotation.successor.merged_pools import merge_pools
+from hooks.rotation.successor.nodepool_limits import is_at_limits
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.pod_requests import reschedulable_pods
+from hooks.rotation.successor.requirements import conflicting_requirement
 from hooks.rotation.successor.template_checks import find_template_problem
 
 Policies = tuple[Policy | InvalidPolicy, ...]
@@ -106,17 +110,31 @@ def _suitable_pools(
         for pool in selected
         if pool.name != own.name and not why_unusable(pool, obs.policies, obs.now) and suits(pool)
     ]
-    trusted = [pool for pool in others if not _is_in_doubt(pool, own)]
+    trusted = [
+        pool
+        for pool in others
+        if not _is_in_doubt(pool, own) and _keeps_platform(pool, policy, node)
+    ]
     if is_retired(own) or not suits(own):
         return trusted or others or [own]
-    if not is_at_limit(own) and (not trusted or _is_turn_of_own_pool(own, claim)):
+    if not is_at_limits(own, node) and (not trusted or _is_turn_of_own_pool(own, claim)):
         return [own]
     chosen = trusted or others
-    # The node must not expire because the selected NodePools have no capacity.
-    is_needed = claim.failed_attempts > 0 or all(map(is_at_limit, chosen))
+    # Nodes must not expire because the selected NodePools have no capacity.
+    is_needed = (
+        claim.failed_attempts > 0
+        or (isinstance(own.last_failure_at, datetime) and obs.now - own.last_failure_at < DAY / 2)
+        or all(is_at_limits(pool, node) for pool in chosen)
+    )
     if is_needed or matches(policy.successor_pools, own.labels):
         chosen.append(own)
     return sorted(chosen, key=lambda pool: -pool.weight)
+
+
+def _keeps_platform(other: Pool, policy: Policy, node: Node) -> bool:
+    """Return whether the NodePool allows the Node's architecture and OS, as far as the policy requires."""
+    keys = PLATFORM_LABELS.intersection(policy.required)
+    return not any(conflicting_requirement(key, node.labels, other.requirements) for key in keys)
 
 
 def _is_in_doubt(other: Pool, own: Pool) -> bool:

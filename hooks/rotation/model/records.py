@@ -160,8 +160,6 @@ class FailedRotations:
     """Whether the trial's node runs no Ready workload Pod, so that the trial needs no maintenance window."""
     faulty: tuple[str, ...] = ()
     """The names of the failed new Nodes that are closed to new Pods during the halt."""
-    is_shared: bool = False
-    """Whether the successor is in another NodePool, and that NodePool has halted too."""
 
 
 @dataclass(frozen=True, slots=True)

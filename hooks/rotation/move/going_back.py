@@ -90,11 +90,10 @@ def nodes_to_avoid(
     existing = (claim for claim in claims if not claim.deleting and claim.created <= failed_at)
     # The newest nodes have the most room.
     newest_first = sorted(existing, key=lambda claim: (claim.created, claim.name), reverse=True)
-    # These nodes are like a successor from another NodePool.
-    closed += (claim.node_name for claim in newest_first if claim.pool != old.pool)
-    if old.drifted:
-        # These nodes have the change that the old node lacks.
-        closed += (claim.node_name for claim in newest_first if not claim.drifted)
+    # These nodes have the change that the old node lacks, or are in the successor's NodePool.
+    for claim in newest_first:
+        if (old.drifted and not claim.drifted) or claim.pool != old.pool:
+            closed.append(claim.node_name)
     if any(v.sign in _SIGNS_OF_NO_IMAGE for each in returning for v in failed_pods(each)):
         # Only the old node is known to have the image.
         closed += (claim.node_name for claim in newest_first)

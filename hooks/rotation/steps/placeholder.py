@@ -39,6 +39,7 @@ from hooks.rotation.steps.protect import placeholder_is_on_unusable_node
 from hooks.rotation.steps.rounds import is_for_another_round_size
 from hooks.rotation.steps.spread import waits_for_spread
 from hooks.rotation.successor.larger_node import LargerNode, TentativeSize, launch_timeout
+from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import Placeholder, PlaceholderContext, build_placeholder
 from hooks.rotation.successor.placeholder_size import ClampOutcome
 from hooks.rotation.successor.pod_requests import FINISHED_PHASES, reschedulable_pods
@@ -214,7 +215,7 @@ def _new_placeholder(
     obs = rotation.view.obs
     pods = pods_for_successor(rotation.reader, claim, node)
     built = build_placeholder(
-        rotation.pool_for_successor(pool, node),
+        merge_pools(pool, rotation.pools_for_successor(node)),
         rotation.policy,
         claim,
         node,

@@ -28,8 +28,9 @@ def round_deadline(rotation: GovernedRotation) -> datetime | None:
     node = rotation.view.node_named(rotation.claim.node_name)
     if pod is None or pod.node_name or node is None or not _may_move_in_rounds(rotation):
         return None
-    pool = rotation.pool_for_successor(rotation.pool, node)
-    if not forbids_old_instance_type(pool, node) or is_for_another_round_size(rotation, pod):
+    if not any(forbids_old_instance_type(e, node) for e in rotation.pools_for_successor(node)):
+        return None
+    if is_for_another_round_size(rotation, pod):
         return None
     created = pod.created if isinstance(pod.created, datetime) else rotation.now
     return add_clamped(created, launch_timeout(rotation.policy, rotation.view.obs.all_claims))

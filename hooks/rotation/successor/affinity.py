@@ -152,7 +152,7 @@ def _label_selector(selector: Selector) -> Manifest:
     }
 
 
-_PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
+PLATFORM_LABELS: Final = frozenset({names.ARCH_LABEL, names.OS_LABEL})
 """The architecture and OS labels. A Pod's images depend on them even if its spec does not say so."""
 
 
@@ -232,4 +232,4 @@ def _keys_to_relax(pool: Pool, keys: list[str], claim: Claim) -> list[str]:
     if failures == 1 and capacity_key in keys and not single_type:
         return [capacity_key]
     # Otherwise relax everything except the architecture and OS.
-    return [key for key in keys if key not in _PLATFORM_LABELS]
+    return [key for key in keys if key not in PLATFORM_LABELS]

@@ -11,7 +11,7 @@ from math import ceil
 from typing import Final
 
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.quantity import Resources
 from hooks.rotation.model.reader import Reader
@@ -56,6 +56,11 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
     min_cpus, _ = cpu_count_range(pool)
     below_minimum = min_cpus is not None and min_cpus > ceil(capacity.get("cpu", min_cpus))
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
+
+
+def is_at_limits(pool: Pool, node: Node) -> bool:
+    """Return whether the NodePool's limits leave no room for another node like ``node``."""
+    return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
 
 
 def with_successors_of(pool: Pool, claims: Iterable[Claim]) -> Pool:

@@ -20,7 +20,7 @@ from typing import Final
 from hooks import names
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Situation
-from hooks.rotation.checks.closing import AT_LIMITS, is_at_limits, pool_obstacle
+from hooks.rotation.checks.closing import AT_LIMITS, pool_obstacle
 from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import NodeCheckResult
@@ -45,6 +45,7 @@ from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
 from hooks.rotation.state.closed_nodes import closed_since
+from hooks.rotation.successor.nodepool_limits import is_at_limits
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""

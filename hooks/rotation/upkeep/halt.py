@@ -6,7 +6,6 @@ node's Pods are broken already, so the trial costs no healthy node.
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -15,7 +14,6 @@ from typing import Final
 from hooks import names
 from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.guards import is_out_of_service
-from hooks.rotation.checks.successor_pools import selected_pools
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
 from hooks.rotation.health.evidence import new_claims, successor_claim
@@ -37,7 +35,7 @@ from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
-from hooks.rotation.upkeep.shared_halt import call_attention, is_halted
+from hooks.rotation.upkeep.halt_handover import call_attention, copy_in, own_share
 
 _POLL_DELAY: Final = timedelta(seconds=20)
 """How often a halted NodePool checks whether its workloads have recovered."""
@@ -50,18 +48,15 @@ class Evidence(StrEnum):
     NODE_STAYS_READY = "a new node has stayed Ready"
     WORKLOADS_RECOVERED = "the workloads have recovered"
     NEW_REVISION_WORKS = "workloads run on a node with the changed image or template"
-    OTHER_HALT_IS_OVER = "the failed node's own NodePool has resumed its rotations"
+    HANDED_OVER = "the NodePool of the failed node has halted instead, and gets no further Pods"
 
 
 def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep:
     """Return the changes that end the NodePool's halt, or that keep its record up to date."""
     elsewhere = view.obs.of_pool(failures.move.pool)
-    if elsewhere is not view.obs and selected_pools(policy, (elsewhere.pool,)):
-        return _review_shared_halt(view, View(elsewhere, view.reader), policy, failures)
-    # The failed NodePool provides no further successors, so only this NodePool's nodes matter.
-    if elsewhere is not view.obs:
-        view = View(replace(view.obs, other_pools=()), view.reader)
     try:
+        if elsewhere is not view.obs:
+            return _review_halt_elsewhere(view, View(elsewhere, view.reader), policy, failures)
         evidence = _evidence_of_recovery(view, policy, failures)
         if evidence is not None:
             return _resume(view, failures, evidence)
@@ -78,20 +73,22 @@ def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep
     return _keep_halted(view, failures, current)
 
 
-def _review_shared_halt(
+def _review_halt_elsewhere(
     view: View, other: View, policy: Policy, failures: FailedRotations
 ) -> Upkeep:
     """Review a halt whose failed successor is in the NodePool of ``other``."""
-    other_is_halted = is_halted(other)
-    if other_is_halted:
-        return _keep_halted(view, failures, replace(failures, is_shared=True))
-    if other_is_halted is False and failures.is_shared:
-        return _resume(view, failures, Evidence.OTHER_HALT_IS_OVER)
-    with suppress(ReadError):
-        if evidence := _evidence_of_recovery(other, policy, failures):
-            return _resume(view, failures, evidence)
-    writes = () if other_is_halted is None else call_attention(other, failures)
-    return _keep_halted(view, failures, failures) + Upkeep(writes=writes)
+    if copy := copy_in(other, failures):
+        if kept := own_share(view, policy, copy):
+            return _keep_halted(view, failures, kept)
+        return _resume(view, failures, Evidence.HANDED_OVER)
+    # A NodePool without a policy or without nodes never takes the halt over.
+    evidence = _evidence_of_recovery(other, policy, failures)
+    has_same_nodes = expected_revision(other.obs) == failures.move.new
+    if not has_same_nodes or other.pool.name not in view.successor_pools:
+        evidence = evidence or _evidence_of_recovery(view, policy, failures)
+    if evidence is not None:
+        return _resume(view, failures, evidence)
+    return _keep_halted(view, failures, failures) + Upkeep(writes=call_attention(other, failures))
 
 
 def _keep_halted(view: View, failures: FailedRotations, current: FailedRotations) -> Upkeep:

@@ -158,14 +158,31 @@ def _updated(view: View, entry: Return) -> Return:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry
-    is_current = any(claim.revision == entry.revision and not claim.drifted for claim in claims)
-    # From the next night on, a node of the own NodePool can replace the old node instead.
-    is_avoidable = entry.pool and could_surge(view.pool) and view.now - entry.at > DAY / 2
-    if is_current and not is_avoidable:
+    is_avoidable = _can_be_avoided(view, entry)
+    if not is_avoidable and _has_node_like(view, entry, entry.revision):
         return replace(entry, revision_gone=None)
     if is_avoidable or _is_superseded(obs, entry, entry.revision):
         return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
+
+
+def _can_be_avoided(view: View, entry: Return) -> bool:
+    """Return whether the own NodePool, whose nodes have not changed, takes over from the next night on."""
+    if not entry.pool or entry.drifted:
+        return False
+    return could_surge(view.pool) and view.now - entry.at > DAY / 2
+
+
+def _has_node_like(view: View, entry: Return, failed: Revision) -> bool:
+    """Return whether a current node has the revision on which the Pods have failed."""
+    current = [c for c in view.obs.all_claims if not c.drifted and not c.deleting]
+    # NodePools often share their image. Trying it in each of them would take the workload down each time.
+    if entry.pool and entry.drifted and failed.image:
+        others = (claim for claim in current if claim.pool != entry.pool)
+        if any(c.revision.image == failed.image and c.created > entry.at for c in others):
+            return True
+    pool = entry.pool or view.pool.name
+    return any(claim.revision == failed and claim.pool in {"", pool} for claim in current)
 
 
 def _is_superseded(obs: Observation, entry: Return, revision: Revision) -> bool:

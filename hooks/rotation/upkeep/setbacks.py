@@ -31,7 +31,7 @@ from hooks.rotation.reports.safety_events import failed_verification_event, not_
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.upkeep.halt import first_deadline, is_still_broken, review_halt
-from hooks.rotation.upkeep.shared_halt import halt_from_another_pool
+from hooks.rotation.upkeep.halt_handover import halt_to_take_over
 from hooks.rotation.upkeep.verify.judge import counts_as_failure
 from hooks.rotation.upkeep.verify.review import Review, Setback
 from hooks.rotation.upkeep.watch import review_watch
@@ -71,7 +71,8 @@ def record_setbacks(view: View, decision: Decision, review: Review) -> Upkeep:
     if not policy.safety.enforce:
         return upkeep + warnings + _store(view, None, [], NOTHING_WATCHED)
     halt = halt_of(replace(view.pool, failures=failures), policy)
-    halt = halt or halt_from_another_pool(view, policy)
+    if handed_over := halt_to_take_over(view, policy):
+        halt = handed_over if halt is None else _add_failure(halt, handed_over)
     if halt is None:
         watched = review_watch(view, policy, decision, review, broken)
         upkeep += watched.upkeep

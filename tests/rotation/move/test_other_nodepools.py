@@ -1,118 +1,58 @@
-"""Tests rotations whose successor is in another NodePool (``surge.successorNodePools``).
-
-The workloads begin in the twin's NodePool. At 00:15, a spot NodePool with a higher weight appears.
-"""
+"""Tests rotations whose successor is in another NodePool (``surge.successorNodePools``)."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
+from types import MappingProxyType
 
 import pytest
 from typing_extensions import override
 
-from forecast.recommended import DRIFT_BUDGET
 from hooks import names
 from hooks.cluster import transport
-from simulator.cluster.objects import annotations_of, labels_of, name_of
+from simulator.cluster.objects import annotations_of
 from tests.rotation.move.nights import (
     OPENS,
     annotate_pool,
     at,
     at_the_end,
-    change_policy,
     events,
     hosts,
-    leftovers,
     night,
-    old_nodes,
     remaining_old_nodes,
     seconds_down,
     service,
     with_features,
 )
-from tests.scenarios.manifests import Shape, node_class, node_pool
+from tests.rotation.move.two_nodepools import (
+    ANY_POOL,
+    BAD_SPOT_IMAGE,
+    FREEZE,
+    ONLY_SPOT,
+    RETIRED,
+    SPOT,
+    TAINT,
+    TAINTED,
+    UNGOVERNED,
+    allowing,
+    apps,
+    assert_finished,
+    change,
+    fail_on_image,
+    following,
+    in_spot_pool,
+    launched_in,
+    pairs,
+    pools_at_the_end,
+    set_images,
+)
 from tests.scenarios.policies import stamp
 from tests.twin import incidents, playing
 from tests.twin.apps import App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, Arrival, Cluster
-from tests.twin.timeline import Timeline, pool_of
-
-SPOT = "spot"
-ONLY_SPOT = {"matchLabels": {"pool": SPOT}}
-
-
-def following(selector: object, **surge: object) -> Cluster:
-    surge |= {"matchNodeRequirements": {"required": [names.ARCH_LABEL]}, "cooldownAfter": "1m"}
-    if selector is not None:
-        surge["successorNodePools"] = selector
-    return with_features(surge=surge, rotateDrifted=True)
-
-
-ANY_POOL = following({})
-
-
-def add_spot_pool(it: App) -> None:
-    allowed = {
-        names.CAPACITY_TYPE_LABEL: ["spot"],
-        names.INSTANCE_TYPE_LABEL: ["c-4x-amd64-linux"],
-    }
-    pool = node_pool(SPOT, Shape(lifetime="336h", grace="1h", allowed=allowed))
-    pool["spec"]["weight"] = 50
-    pool["spec"]["disruption"] |= {"consolidateAfter": "5m", "budgets": [DRIFT_BUDGET]}
-    machines = node_class(SPOT)
-    machines["spec"]["image"] = "spot-first"
-    it.api.apply_objects(machines, pool)
-
-
-def change(name: str, patch: dict[str, object], after: timedelta = 20 * MINUTE) -> Arrival:
-    def apply(it: App) -> None:
-        it.api.patch("NodePool", name, patch)
-
-    return at(after, apply)
-
-
-def in_spot_pool(name: str, situation: partial[None]) -> Arrival:
-    def begin(it: App) -> None:
-        it.pool = SPOT
-        situation(it)
-
-    return Arrival(name, begin, 20 * MINUTE)
-
-
-def apps(count: int, kind: str = "Deployment", **spec: object) -> list[Arrival]:
-    """Return workloads that each fill a node and may run in any NodePool, and then the spot NodePool."""
-
-    def create(it: App) -> None:
-        it.deploy(1, it.template("2500m", None, **{"nodeSelector": {}, **spec}), kind)
-
-    arrivals = [Arrival(f"app-{n}", create, 2 * n * MINUTE) for n in range(count)]
-    return [*arrivals, at(15 * MINUTE, add_spot_pool)]
-
-
-RETIRED = change(POOL, {"spec": {"limits": {"cpu": "0"}}})
-FREEZE = annotated(names.FREEZE, stamp(MONDAY + 9 * DAY))
-TAINT = {"key": "spot", "effect": "NoSchedule"}
-TAINTED = change(SPOT, {"spec": {"template": {"spec": {"taints": [TAINT]}}}})
-UNGOVERNED = at(20 * MINUTE, change_policy, nodePoolSelector={"matchLabels": {"pool": POOL}})
-BAD_SPOT_IMAGE = in_spot_pool("bad", partial(incidents.bad_image, repair=1000 * DAY))
-
-
-def pools_at_the_end(run: Timeline) -> list[str]:
-    return sorted(map(pool_of, at_the_end(run, "Node")))
-
-
-def launched_in(run: Timeline) -> list[str]:
-    return [pool_of(first.obj) for first, *_ in run.lives("NodeClaim") if first.at >= OPENS]
-
-
-def assert_finished(run: Timeline) -> None:
-    assert not remaining_old_nodes(run)
-    assert not leftovers(run)
-    for node in at_the_end(run, "Node"):
-        assert names.DO_NOT_DISRUPT not in annotations_of(node)
-        assert names.SURGE_FOR not in labels_of(node)
+from tests.twin.timeline import pool_of
 
 
 @pytest.mark.parametrize(
@@ -223,24 +163,6 @@ def test_a_retired_nodepool_keeps_its_nodes_until_the_others_image_is_repaired()
     assert_finished(run)
 
 
-def halted_pools(run: Timeline, time: datetime) -> set[str]:
-    pools = run.before("NodePool", time)
-    return {name_of(each) for each in pools if names.VERIFICATION_FAILED in annotations_of(each)}
-
-
-def test_pods_that_fail_after_the_move_halt_both_nodepools_until_the_repair() -> None:
-    leak = in_spot_pool("leak", partial(incidents.leaking_image, repair=HOUR))
-    cluster = with_features(following({}), safety={"canarySoak": "1m"})
-    slowly = at(20 * MINUTE, change_policy, surge={"cooldownAfter": "10m"})
-    run = night(*apps(5), leak, slowly, like=cluster, until=DAY + 4 * HOUR)
-    halted_at = events(run, "RotationHalted")[0]
-    assert halted_pools(run, halted_at + 10 * MINUTE) == {POOL, SPOT}
-    assert old_nodes(run) & set(map(name_of, run.before("Node", halted_at + 50 * MINUTE)))
-    assert not halted_pools(run, run.cluster.end)
-    assert {each["status"]["imageID"] for each in at_the_end(run, "NodeClaim")} == {"fixed"}
-    assert_finished(run)
-
-
 def drifting(until: timedelta) -> Cluster:
     new_image = Arrival("new-image", incidents.new_image, 20 * MINUTE)
     cluster = with_features(ANY_POOL, drift={"soak": "20h"})
@@ -269,3 +191,39 @@ def test_the_watch_reads_nothing_between_the_windows() -> None:
     assert pools_at_the_end(run) == [SPOT, POOL]
     assert any(names.WATCHED in annotations_of(each) for each in at_the_end(run, "NodePool"))
     assert max(calls) <= MONDAY + 5 * HOUR
+
+
+def test_a_nodepool_without_machines_costs_only_the_first_node_an_attempt() -> None:
+    no_machine = allowing("sold-out")
+    run = night(*apps(3), no_machine, like=following(ONLY_SPOT), until=3 * HOUR)
+    assert len(events(run, "RotationFailed")) == 1
+    assert_finished(run)
+
+
+def test_a_full_nodepools_pods_move_to_smaller_machines_in_rounds() -> None:
+    full = change(POOL, {"spec": {"limits": {"cpu": "4"}}})
+    run = night(*pairs("app", 1), *apps(0), full, allowing("c-2x-amd64-linux"), like=ANY_POOL)
+    assert launched_in(run) == [SPOT, SPOT]
+    assert_finished(run)
+
+
+@pytest.mark.parametrize(("changes", "pool"), [((), POOL), ((RETIRED,), SPOT)])
+def test_another_architecture_is_the_last_resort(changes: tuple[Arrival, ...], pool: str) -> None:
+    arm = allowing("c-4x-arm64-linux", "arm64")
+    assert launched_in(night(*apps(1), arm, *changes, like=following(ONLY_SPOT))) == [pool]
+
+
+def test_a_bad_image_is_not_tried_again_in_each_nodepool() -> None:
+    bad = (set_images("bad", 20 * MINUTE), at(20 * MINUTE, fail_on_image, image="bad"))
+    run = night(*apps(4, "StatefulSet"), *bad, like=ANY_POOL, until=2 * DAY + 3 * HOUR)
+    assert len(events(run, "MoveReturned")) == 2
+    assert len(remaining_old_nodes(run)) == 4
+
+
+def test_the_history_names_the_successor() -> None:
+    class RecordingStage(playing.TwinStage):
+        settings = MappingProxyType({})
+
+    run = playing.play(drifting(2 * HOUR), make_stage=RecordingStage)
+    (record,) = at_the_end(run, "RotationRecord")
+    assert record["spec"]["successor"]["nodeClaim"].startswith(SPOT)

@@ -9,6 +9,7 @@ import pytest
 
 from tests.rotation.move.nights import (
     NEW_IMAGE,
+    at,
     events,
     fewest_ready,
     leftovers,
@@ -17,6 +18,7 @@ from tests.rotation.move.nights import (
     service,
     with_features,
 )
+from tests.rotation.move.two_nodepools import fail_on_image, pairs
 from tests.twin import playing
 from tests.twin.clusters import HOUR, MINUTE, Arrival
 
@@ -39,3 +41,12 @@ def test_the_next_node_waits_only_for_the_cooldown(
     assert not remaining_old_nodes(run)
     assert not leftovers(run)
     assert not events(run, "RotationHalted")
+
+
+def test_the_moved_pods_are_watched_meanwhile(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(playing, "PACE", replace(playing.PACE, instance_stop=10 * HOUR))
+    cluster = with_features(rotateDrifted=True, drift={"soak": "20h"})
+    arrivals = (*pairs("app", 2), NEW_IMAGE, at(100 * MINUTE, fail_on_image, image=NEW_IMAGE.name))
+    run = playing.play(replace(cluster, arrivals=arrivals, duration=3 * HOUR))
+    assert not events(run, "RotationCompleted")
+    assert events(run, "RotationHalted")

@@ -32,11 +32,14 @@ def review_long_drain(view: View, safety: Safety, lane: Lane) -> Review:
         return Review()
     # Other rotations may move the workloads that a drain has released, unless they wait for it as a canary.
     has_released_workloads = lane.reserved != lane.workloads
-    if has_released_workloads and not record.canary:
-        return Review()
     claim = view.claim_named(lane.anchor)
     if claim is None or claim.deleting_since is None:
         return Review()
+    if has_released_workloads and not record.canary:
+        is_watched = any(each.claim == record.claim for each in view.pool.watch.rotations)
+        # All workloads have recovered, and the watch must not wait until the instance has stopped.
+        recovered = replace(record, completed=claim.drained_at or claim.deleting_since)
+        return Review() if lane.reserved or is_watched else Review(judged=(recovered,))
     if view.now - claim.deleting_since < safety.recovery_timeout:
         return Review()
     # The evicted Pods are judged as if the rotation had ended when its drain began.
