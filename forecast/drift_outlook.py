@@ -169,7 +169,7 @@ def _detail(
     left = roughly(max(ends, default=first.now) - first.now)
     if fate is _Fate.ROTATED:
         return _rotation_time(lives, first.now)
-    if fate is _Fate.LEFT and all(life.load.exceeded_limits for life in lives):
+    if fate is _Fate.LEFT and all(life.load.blocking_limits for life in lives):
         return ", because spec.limits allow no new node"
     if fate is _Fate.STOPPED and len({each.stopped_by for each in pools}) == 1:
         return f", because {first.stopped_by}"
@@ -209,7 +209,7 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
     """Return how to have the Drifted nodes replaced in maintenance windows, or "" if nothing can change."""
     pools = [each for each in outlooks if each.ignores_windows and not each.pool.built_in]
     # The drift budget would keep Karpenter from emptying a NodePool that is being retired.
-    pools = [each for each in pools if not is_retired(each.pool)]
+    pools = [each for each in pools if not _is_left_to_karpenter(each)]
     # A node that Karpenter skips for its Pods or an annotation would block a rotation too.
     pools = [
         e
@@ -231,6 +231,12 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
         if steps
         else ""
     )
+
+
+def _is_left_to_karpenter(outlook: DriftOutlook) -> bool:
+    if outlook.policy is not None and outlook.policy.successor_pools is not None:
+        return False
+    return is_retired(outlook.pool)
 
 
 def baseline_caveat(outlooks: Sequence[DriftOutlook]) -> str:

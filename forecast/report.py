@@ -207,6 +207,13 @@ def _removal_notes(fleet: Fleet, lives: Mapping[str, Sequence[SimulatedNode]]) -
 def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:
     if plan.assumed.job_time is None and plan.awaits_jobs:
         yield JOB_NOTE
+    for each in plan.pools:
+        if any(life.load.room_elsewhere_from for life in each.lives):
+            yield Note(
+                f"Successors of NodePool {each.pool.name} may be in other NodePools. The forecast assumes"
+                f" that those have room for all of them, and shows them as nodes of {each.pool.name}.",
+                each.pool.name,
+            )
     if alone.until < plan.until:
         yield Note(
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"

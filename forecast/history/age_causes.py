@@ -172,7 +172,7 @@ def current_blockers(
                 cause = node.skip_cause or (causes.cause_of_hazards(hazards) if hazards else None)
                 if cause is not None:
                     found.setdefault(node.claim.name, BlockedBy(cause.code, cause.detail))
-                elif limits := ", ".join(node.load.exceeded_limits):
+                elif limits := ", ".join(node.load.blocking_limits):
                     detail = f"NodePool {pool.name} needs a higher limit for {limits}."
                     found.setdefault(node.claim.name, BlockedBy(Reason.NO_HEADROOM, detail))
     return found

@@ -114,8 +114,11 @@ def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Itera
     The field stays None if Karpenter has not created such a NodeClaim.
     """
     taken = {name for other in rotations for name in (other.claim.name, other.claim.surge_claim)}
+    # Another NodePool's rotations have successors of their own.
+    for other in obs.other_pools or ():
+        taken.update(claim.surge_claim for claim in other.claims)
     not_deleting = sorted(
-        (c for c in obs.claims if not c.deleting), key=lambda claim: claim.created
+        (c for c in obs.all_claims if not c.deleting), key=lambda claim: claim.created
     )
     for rotation in rotations:
         named = [claim for claim in not_deleting if claim.name == rotation.claim.surge_claim]

@@ -9,6 +9,7 @@ from datetime import datetime
 from forecast.model.attempts import TICK
 from forecast.model.event_queue import EventQueue
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import returns_at
 from forecast.model.simulated_node import SimulatedNode
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation, Situation
@@ -35,6 +36,13 @@ def _freed(lane: Lane) -> Lane:
     )
 
 
+def _watching_other_pools(pool: Pool) -> Pool:
+    """Return the NodePool with the records by which the drift soak finds successors after their rotations."""
+    records = (each for lane in pool.lanes for each in (lane.to_verify, lane.verifying))
+    elsewhere = tuple(each for each in records if each is not None and each.pool)
+    return replace(pool, watch=replace(pool.watch, rotations=pool.watch.rotations + elsewhere))
+
+
 class SimulatedPool:
     """One NodePool, its lanes and its NodeClaims at the simulated time.
 
@@ -46,7 +54,7 @@ class SimulatedPool:
         self._obs = obs
         self._clock = clock
         # The forecast replaces nodes one for one, so a static NodePool never waits for its full size.
-        self._pool = replace(without_rotations(obs.pool), replicas=0)
+        self._pool = replace(without_rotations(_watching_other_pools(obs.pool)), replicas=0)
         numbers = {*range(1, policy.parallelism + 1), *(lane.number for lane in obs.pool.lanes)}
         self.lanes = {number: self._pool.lane(number) for number in sorted(numbers)}
         self.awaited: str | None = None
@@ -80,7 +88,7 @@ class SimulatedPool:
     def _returns(self) -> Returns:
         """Return the moves that went back, without those whose old nodes have been deleted since."""
         claims = self.claims
-        recorded = self._obs.pool.returns.moves
+        recorded = returns_at(self._obs.pool, self._clock.now).moves
         return Returns(
             tuple(e for e in recorded if e.claim in claims and not claims[e.claim].deleting)
         )

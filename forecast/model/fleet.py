@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
@@ -17,10 +17,11 @@ from hooks.drain.model import Deployment
 from hooks.lazy import lazy
 from hooks.rotation.checks.budgets import deployment_name, describe_owner
 from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.checks.other_pools import pools_to_read
 from hooks.rotation.model.moves import MoveRefusals
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.observation import Observation, RotationSettings, observe
+from hooks.rotation.model.observation import Observation, OtherPool, RotationSettings, observe
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.reader import LIST_LIMIT, ListTooLongError, ReadError
@@ -90,19 +91,38 @@ class Fleet:
         ]
 
     def observation(self, pool: Pool, now: datetime) -> Observation:
-        """Return the objects that Metacontroller would send to the sync hook for this NodePool."""
+        """Return the objects that a sync of this NodePool would get from Metacontroller, or read first."""
         claims = {claim.name: claim for claim in self.claims_of(pool.name)}
-        nodes = (self.nodes.get(claim.node_name) for claim in claims.values())
         own_pods = [pod for pod in self.placeholders.values() if pod.surge_for in claims]
-        return observe(
+        obs = observe(
             now,
             self.after_repairs(without_stale_hold(pool, self.policies), now),
             policies=self.policies,
             claims=claims.values(),
-            nodes=[node for node in nodes if node is not None and (node.marked or node.closed)],
+            nodes=self._labelled_nodes(pool.name, claims.values()),
             pods=own_pods,
             settings=RotationSettings(suspended=self.suspended),
         )
+        return replace(obs, other_pools=self._other_pools(obs))
+
+    def _other_pools(self, obs: Observation) -> tuple[OtherPool, ...] | None:
+        wanted = {pool.name for pool in pools_to_read(obs, self.pools) or ()}
+        # Between the windows a sync reads less, but the forecast also covers the next window.
+        wanted |= obs.pool.successor_pools
+        if not wanted:
+            return None
+        others = []
+        for pool in self.pools():
+            if pool.name in wanted:
+                claims = self.claims_of(pool.name)
+                others.append(OtherPool(pool, claims, self._labelled_nodes(pool.name, claims)))
+        return tuple(others)
+
+    def _labelled_nodes(self, pool: str, claims: Collection[Claim]) -> tuple[Node, ...]:
+        """Return those Nodes of the NodePool's ``claims`` that noderotation has marked or closed."""
+        del pool
+        nodes = (self.nodes.get(claim.node_name) for claim in claims)
+        return tuple(node for node in nodes if node is not None and (node.marked or node.closed))
 
     def after_repairs(self, pool: Pool, now: datetime) -> Pool:
         """Return the NodePool without the returns that the hook server will forget in the next window."""
@@ -113,6 +133,8 @@ class Fleet:
         # In an input without Pods, every workload would look deleted.
         if policy is None or not any(self.pods_on(claim.node_name) for claim in claims):
             return pool
+        for other in sorted(pool.successor_pools):
+            claims += self.claims_of(other)
         return replace(pool, returns=without_repairs(self, pool, claims, policy.safety, now))
 
     def with_pdbs_for_node(self, node: str) -> Fleet:

@@ -45,6 +45,9 @@ class NodeLives:
         if model.ahead is not None:
             model.ahead.add(node)
             model.schedule_sync(max(ready_at, model.now))
+        elsewhere = node.load.room_elsewhere_from
+        if elsewhere is not None and elsewhere > model.now:
+            model.schedule_sync(elsewhere)
         # The first check whether the node is due for rotation happens when the node becomes Ready.
         model.events.schedule_at(ready_at, partial(self.enqueue_when_due, node))
         if node.deadline is not None:

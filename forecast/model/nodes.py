@@ -16,6 +16,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
 from forecast.model.job_ends import expected_end
 from forecast.model.movable import movable_pods_of
+from forecast.model.other_pools import first_unfrozen, pools_taking_over
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, other_instances
@@ -109,7 +110,10 @@ def existing_nodes_of(
         )
         if moves_first:
             movable = movable_pods_of(fleet, policy.safety, claim, obs.now)
-            load = replace(load, movable=movable)
+            others = pools_taking_over(fleet, obs, policy, claim)
+            load = replace(
+                load, movable=movable, room_elsewhere_from=first_unfrozen(others, obs.now)
+            )
         elif surging:
             load = replace(load, missing_failover=_missing_failover(fleet, policy.safety, claim))
         load = load if claim.ready else _with_arriving_workloads(load, obs.pool, claim)

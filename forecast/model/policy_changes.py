@@ -77,6 +77,7 @@ def own_recreate_policy(policy: Policy) -> PolicyChange:
             policy,
             recreate=True,
             move_first=False,
+            successor_pools=None,
             parallelism=1,
             pre_pull=None,
             deregistration_delay=ZERO,

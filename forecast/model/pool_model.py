@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import date, datetime
 from typing import NamedTuple
 
@@ -14,6 +15,7 @@ from forecast.model.delays import Delays
 from forecast.model.drift import KarpenterDrift
 from forecast.model.event_queue import EventQueue
 from forecast.model.hazards import HazardPredictor
+from forecast.model.other_pools import returns_at
 from forecast.model.queue import RotationQueue
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.verification import CanaryPredictor, Evidence
@@ -87,7 +89,10 @@ class PoolModel:
     def timetable(self) -> Timetable:
         """Return the NodePool's timetable at the simulated time."""
         now = self.now
-        # The result changes only with the date, so it is cached by date.
+        if self.pool.returns.moves and (returns := returns_at(self.pool, now)) != self.pool.returns:
+            self.pool = replace(self.pool, returns=returns)
+            self._timetables = {}
+        # Otherwise the result changes only with the date, so it is cached by date.
         if now.date() not in self._timetables:
             self._timetables = {now.date(): Timetable(self.policy, self.pool, now)}
         return self._timetables[now.date()]

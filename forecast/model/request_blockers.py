@@ -11,6 +11,7 @@ from datetime import datetime
 from fractions import Fraction
 
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import pools_taking_over
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.wording import all_named
 from hooks import names
@@ -87,10 +88,13 @@ class _Editor:
             if is_retired(pool):
                 continue
             obs = self.fleet.observation(pool, self._now)
+            policy = self._policy(pool.name) or DEFAULT_POLICY
+            late = [claim for claim in self._claims if claim.pool == pool.name]
+            if all(pools_taking_over(self.fleet, obs, policy, claim) for claim in late):
+                continue
             if any(pool.used.get(key, 0) >= limit for key, limit in pool.limits.items()) or any(
                 limits_blocking_successor(obs, self.fleet, claim, in_its_place=False)
-                for claim in self._claims
-                if claim.pool == pool.name
+                for claim in late
             ):
                 sizes = list(map(instance_capacity, obs.claims))
                 limits = {

@@ -20,6 +20,7 @@ from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.failed_nodes import FailedNode, affecting, find_failed_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
+from forecast.model.other_pools import headroom_findings
 from forecast.model.plan import initial_states_of
 from forecast.model.request import Request
 from forecast.model.request_outcomes import Outcome, last_end, outcomes_of
@@ -172,6 +173,8 @@ def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
         elif pause.word != "halted":
             yield causes.as_sentence(pause.why)
     yield from _blocking_findings(pool, policy, now)
+    for finding in headroom_findings(policy, pool, fleet.policies, fleet.pools()):
+        yield finding.message
 
 
 def _explain_missing_policy(governance: Governance) -> str:

@@ -11,6 +11,7 @@ from forecast.model import causes
 from forecast.model.alone import build_alone
 from forecast.model.evictions import Evictions
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import headroom_findings
 from forecast.model.request import requested_claims
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.wording import counted, roughly
@@ -143,22 +144,23 @@ def outcomes_of(
         else ends.of_removal(fleet.claims.get(claim.name, claim))
         for claim in claims
     ]
-    if governance.policy and (doubt := _unsimulated_blocker(pool, governance.policy, now)):
+    if governance.policy and (doubt := _unsimulated_blocker(fleet, pool, governance.policy, now)):
         return [
             Outcome(o.claim, "stays", None, doubt) if o.how == "rotated" else o for o in outcomes
         ]
     return outcomes
 
 
-def _unsimulated_blocker(pool: Pool, policy: Policy, now: datetime) -> Cause | None:
+def _unsimulated_blocker(fleet: Fleet, pool: Pool, policy: Policy, now: datetime) -> Cause | None:
     """Return a reason not to promise the rotations that the simulation starts in the NodePool, or None."""
     if pool.health_unknown is not None:
         return Cause(Reason.HEALTH_UNKNOWN)
     # The nodes of the rotations in progress use up the limits only for a while.
+    if not pool.limits or pool.active_lanes:
+        return None
     found = (
-        findings(Timetable(policy, pool, now), (), now)
-        if pool.limits and not pool.active_lanes
-        else ()
+        *findings(Timetable(policy, pool, now), (), now),
+        *headroom_findings(policy, pool, fleet.policies, fleet.pools()),
     )
     return Cause(Reason.NO_HEADROOM) if any(f.code == Code.NO_HEADROOM for f in found) else None
 

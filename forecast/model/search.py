@@ -205,6 +205,9 @@ class _Candidate(Candidate):
 
     @override
     def exceeded_limits(self, obs: Observation) -> tuple[str, ...]:
+        elsewhere = self.life.load.room_elsewhere_from
+        if elsewhere is not None and elsewhere <= self.situation.now and self.mode is Mode.SURGE:
+            return ()
         # The simulated usage leaves out the successors that exist beside their old nodes.
         running = self.situation.running if self.mode is Mode.SURGE else ()
         beside = [e.claim for e in running if not (e.awaits_successor or e.claim.deleting)]

@@ -134,6 +134,13 @@ class NodeLoad:
     """The Pods that the MoveFirst strategy moves before the drain, or None if a rotation moves none."""
     missing_failover: Cause | None = None
     """Why each attempt to rotate the node is rolled back, if a database will not fail over."""
+    room_elsewhere_from: datetime | None = None
+    """From when another NodePool can provide the successor, or None if none can."""
+
+    @property
+    def blocking_limits(self) -> tuple[str, ...]:
+        """The ``exceeded_limits``, unless another NodePool can provide the successor."""
+        return self.exceeded_limits if self.room_elsewhere_from is None else ()
 
     def after_move(self) -> NodeLoad:
         """Return the load of the node that takes over the Pods, without Jobs and temporary hazards."""

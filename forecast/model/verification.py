@@ -21,6 +21,7 @@ from hooks.rotation.health.recovery import missing_pods
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ListTooLongError
@@ -81,9 +82,10 @@ class Evidence:
 
 def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
     """Return whether the revision of the NodePool's next node is proven, and the pending verifications."""
+    source = obs.of_pool(_pool_of_last_successor(obs.pool, policy))
     # A NodeClaim that is Ready has registered, even if a handwritten file omits that condition.
-    claims = tuple(replace(c, registered=True) if c.ready else c for c in obs.claims)
-    revision = expected_revision(replace(obs, claims=claims))
+    claims = tuple(replace(c, registered=True) if c.ready else c for c in source.claims)
+    revision = expected_revision(replace(source, claims=claims))
     proven = None
     for claim in claims:
         at = proven_at(fleet, (claim,), revision, policy.safety.canary_soak, obs.now)
@@ -94,6 +96,17 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
     blocker = blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
     failures = tuple(failures_under(policy, fleet, obs.pool, obs.now))
     return Evidence(revision, proven, pending, blocker, failures)
+
+
+def _pool_of_last_successor(pool: Pool, policy: Policy) -> str:
+    """Return the other NodePool that Karpenter has last chosen and is assumed to choose again, or ""."""
+    if policy.successor_pools is None:
+        return ""
+    records = list(pool.watch.rotations)
+    for lane in pool.lanes:
+        records += (each for each in (lane.to_verify, lane.verifying) if each and each.successor)
+    last = max(records, key=lambda record: record.started, default=None)
+    return "" if last is None else last.pool
 
 
 def pending_verifications(
@@ -114,7 +127,7 @@ def pending_verifications(
             timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
         if record.canary and record.changes_revision:
-            proof = proven_at(fleet, obs.claims, record.new, safety.canary_soak, now)
+            proof = proven_at(fleet, obs.all_claims, record.new, safety.canary_soak, now)
             soaked = add_clamped(
                 recovered if awaited else record.recovered or now, safety.canary_soak
             )

@@ -7,10 +7,9 @@ nothing is missing. The last answer is therefore the same as with all objects of
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
-from datetime import datetime
 from typing import Final, TypeVar
 
 from typing_extensions import override
@@ -20,9 +19,7 @@ from forecast.model.graceful_drain import DrainRules, Protection
 from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.cluster.resources import UNFINISHED
-from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Autoscaler, Budget, Controller, Pod, Volume
 from hooks.rotation.model.reader import LIST_LIMIT
 from hooks.rotation.model.selectors import Selector, format_selector
@@ -134,11 +131,10 @@ class RecordingFleet(Fleet):
         return claims
 
     @override
-    def observation(self, pool: Pool, now: datetime) -> Observation:
-        obs = super().observation(pool, now)
-        self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool.name}"))
-        self.asked.update(Query("Node", name=c.node_name) for c in obs.claims if c.node_name)
-        return obs
+    def _labelled_nodes(self, pool: str, claims: Collection[Claim]) -> tuple[Node, ...]:
+        self.asked.add(Query("Node", labels=f"{names.NODEPOOL_LABEL}={pool}"))
+        self.asked.update(Query("Node", name=c.node_name) for c in claims if c.node_name)
+        return super()._labelled_nodes(pool, claims)
 
     @override
     def claim(self, name: str) -> Claim | None:

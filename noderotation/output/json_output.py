@@ -202,6 +202,9 @@ def status_json(
 
 def _rotation_fields(rotation: RotationProgress) -> JsonObject:
     flight, until = rotation.rotation, rotation.deregistering_until
+    elsewhere = {}
+    if flight.successor is not None and flight.successor.pool != flight.claim.pool:
+        elsewhere["successorNodePool"] = flight.successor.pool
     return {
         "nodeClaim": flight.claim.name,
         "mode": flight.lane.mode.value,
@@ -210,6 +213,7 @@ def _rotation_fields(rotation: RotationProgress) -> JsonObject:
         "elapsedSeconds": rotation.elapsed,
         "boundSeconds": rotation.bound,
         "successor": None if flight.successor is None else flight.successor.name,
+        **elsewhere,
         "canary": flight.is_canary,
         "waiting": flight.lane.is_waiting,
         **({} if rotation.pre_pull is None else {"prePull": _pre_pull_fields(rotation.pre_pull)}),

@@ -428,7 +428,9 @@ def _describe_successor(flight: ActiveRotation) -> str:
     if flight.lane.mode is not Mode.SURGE:
         successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
     elif flight.successor is not None:
-        successor = f"The new node is NodeClaim {flight.successor.name}."
+        new = flight.successor
+        place = "" if new.pool == flight.claim.pool else f" of NodePool {new.pool}"
+        successor = f"The new node is NodeClaim {new.name}{place}."
     elif flight.deleted is None:
         successor = "No successor has been found yet."
     else:

@@ -1,0 +1,90 @@
+"""Find out whether other NodePools can provide a node's successor (``surge.successorNodePools``).
+
+The forecast does not predict which of them Karpenter chooses. A freeze ends by itself, so a frozen NodePool
+counts here, although the hook server cannot use it yet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from datetime import datetime
+
+from forecast.model.fleet import Fleet
+from hooks.rotation.checks.successor_pools import (
+    Policies,
+    choose_pools,
+    selected_pools,
+    why_unusable,
+)
+from hooks.rotation.model.codes import Code, Finding, warning
+from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.moves import Returns
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim, Node
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.policy.feasibility import warnings_of_pool
+from hooks.rotation.policy.unrotatable import could_surge, is_at_limit
+from hooks.rotation.policy.windows import DAY
+
+
+def has_room_elsewhere(
+    policy: Policy, pool: Pool, policies: Policies, pools: Iterable[Pool]
+) -> bool:
+    """Return whether the policy selects another NodePool that can add a node, whatever the Pods need."""
+    if pool.static or pool.move_problem:
+        return False
+    for other in selected_pools(policy, pools):
+        if other.name == pool.name or why_unusable(other, policies, NEVER):
+            continue
+        if not is_at_limit(other):
+            return True
+    return False
+
+
+def headroom_findings(
+    policy: Policy, pool: Pool, policies: Policies, pools: Iterable[Pool]
+) -> Iterator[Finding]:
+    """Yield the NoHeadroom warning that the NodePool's own findings leave out because of the field."""
+    if policy.successor_pools is None or has_room_elsewhere(policy, pool, policies, pools):
+        return
+    for finding in warnings_of_pool(replace(policy, successor_pools=None), pool, ()):
+        if finding.code == Code.NO_HEADROOM:
+            others = (
+                "No other NodePool that surge.successorNodePools selects now can provide a node."
+            )
+            yield warning(Code.NO_HEADROOM, f"{finding.message} {others}")
+
+
+def pools_taking_over(fleet: Fleet, obs: Observation, policy: Policy, claim: Claim) -> list[Pool]:
+    """Return the other NodePools that suit the node's Pods, and have room for its successor."""
+    if policy.successor_pools is None or obs.pool.static:
+        return []
+    node = fleet.node(claim.node_name) or Node(claim.node_name)
+    pods = pods_with_volumes(fleet, claim.node_name)
+    choice = choose_pools(replace(obs, now=NEVER), fleet, policy, claim, node, pods)
+    return [pool for pool in choice if pool.name != obs.pool.name and not is_at_limit(pool)]
+
+
+def first_unfrozen(pools: Iterable[Pool], now: datetime) -> datetime | None:
+    """Return from when one of the NodePools is not frozen, or None if there are no NodePools."""
+    ends = (pool.freeze if isinstance(pool.freeze, datetime) else now for pool in pools)
+    return min(ends, default=None)
+
+
+def returns_at(pool: Pool, now: datetime) -> Returns:
+    """Return the NodePool's returns as :mod:`hooks.rotation.upkeep.returns` will have them at ``now``."""
+    moves = []
+    for entry in pool.returns.moves:
+        blames_other_pool = bool(entry.pool) and entry.revision is not None
+        # From the next night on, a node of the own NodePool can replace the old node instead.
+        if blames_other_pool and could_surge(pool) and now - entry.at > DAY / 2:
+            is_superseded = not entry.is_own_fault
+            moves.append(
+                replace(entry, revision=None, revision_gone=None, superseded=is_superseded)
+            )
+        else:
+            moves.append(entry)
+    return Returns(tuple(moves))
