@@ -24,11 +24,13 @@ from hooks.lazy import lazy
 from hooks.protocol.core import parse_node, parse_pod
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.checks.successor_pools import choose_pools
 from hooks.rotation.model.closing import Closing, Purpose
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState, Node
+from hooks.rotation.model.observation import observe
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reader import pods_with_volumes
@@ -37,6 +39,7 @@ from hooks.rotation.state.annotations import record_rotation_start
 from hooks.rotation.state.closed_nodes import close_change
 from hooks.rotation.state.node_marks import protect_change
 from hooks.rotation.successor.images import WantedImage, images_to_pull
+from hooks.rotation.successor.merged_pools import merge_pools
 from hooks.rotation.successor.placeholder import PlaceholderContext, build_placeholder
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
@@ -234,12 +237,13 @@ class _Trial:
         user = self.shared.impersonate(self.installation.metacontroller_user)
         client, sample = self.installation.client, self._sample
         settings = self.installation.placeholder_settings
+        pods = pods_with_volumes(client.reader(settings.namespace), sample.node.name)
         built = build_placeholder(
-            self._pool,
+            self._pool_for_successor(pods),
             self._policy,
             sample.claim,
             sample.node,
-            pods_with_volumes(client.reader(settings.namespace), sample.node.name),
+            pods,
             PlaceholderContext(daemon_sets=self.shared.daemon_sets()),
             rotation_settings(settings),
         )
@@ -258,6 +262,23 @@ class _Trial:
         return _judge_creation(
             result, what, _placeholder_fix(str(result.error), settings.namespace, user)
         )
+
+    def _pool_for_successor(self, pods: Sequence[Pod]) -> Pool:
+        """Return the NodePools that may provide the sample's successor, merged into one."""
+        settings = self.installation.placeholder_settings
+        sample = self._sample
+        obs = observe(
+            datetime.now(UTC),
+            self._pool,
+            policies=tuple(map(parse_policy, self.installation.policies)),
+            claims=(),
+            nodes=(),
+            pods=(),
+            settings=rotation_settings(settings),
+        )
+        reader = self.installation.client.reader(settings.namespace)
+        choice = choose_pools(obs, reader, self._policy, sample.claim, sample.node, pods)
+        return merge_pools(self._pool, choice)
 
     def create_pre_pull_pod(self) -> Outcome | None:
         """Try to create the pre-pull Pod for a node's images, if the policy enables the pre-pull."""
