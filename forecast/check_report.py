@@ -16,9 +16,11 @@ from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.fallback_capacity import fallback_findings
 from forecast.inputs import Inputs, Note
 from forecast.model.holds import without_stale_hold
+from forecast.model.other_pools import has_room_elsewhere, headroom_findings
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from forecast.recommended import suits_soak
+from hooks.rotation.checks.successor_pools import successor_pool_findings
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.durations import format_human_duration
@@ -145,7 +147,7 @@ def build_check_report(
                 _blocker_note(pool, blocker)
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
-            _report_governed_pool(result, governance.policy, pool, claims, now)
+            _report_governed_pool(result, governance.policy, pool, inputs, now)
             fallbacks = fallback_findings(governance.policy, pool, disruption, claims, inputs.pools)
             result.rows += [Row(finding, governing, pool.name) for finding in fallbacks]
     for policy in inputs.policies:
@@ -205,13 +207,16 @@ def _report_ungoverned_pool(
 
 
 def _report_governed_pool(
-    result: Report, policy: Policy, pool: Pool, claims: tuple[Claim, ...], now: datetime
+    result: Report, policy: Policy, pool: Pool, inputs: Inputs, now: datetime
 ) -> None:
     """Add a NodePool's rotation schedule under ``policy``, and any configuration problems, to the report."""
+    claims = tuple(claim for claim in inputs.claims if claim.pool == pool.name)
     timetable = Timetable(policy, pool, now)
     schedule = timetable.schedule
     readable = not isinstance(pool.expire_after, Malformed)
     lacks_room = is_retired(pool) or (is_at_limit(pool) and not policy.may_forgo_successor)
+    if has_room_elsewhere(policy, pool, inputs.policies, inputs.pools):
+        lacks_room = False
     result.figures.append(
         PoolSchedule(
             pool.name,
@@ -230,6 +235,8 @@ def _report_governed_pool(
     pool_findings = [
         *findings(timetable, claims, now),
         *unrotatable_findings(policy, pool),
+        *headroom_findings(policy, pool, inputs.policies, inputs.pools),
+        *successor_pool_findings(policy, inputs.policies, inputs.pools, now),
     ]
     if not any(finding.severity == "fatal" for finding in pool_findings):
         pool_findings += _short_lead_findings(policy, schedule, claims)
