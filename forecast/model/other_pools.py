@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from forecast.model.fleet import Fleet
 from hooks.rotation.checks.successor_pools import (
@@ -28,6 +29,11 @@ from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.feasibility import warnings_of_pool
 from hooks.rotation.policy.unrotatable import could_surge, is_at_limit
 from hooks.rotation.policy.windows import DAY
+
+STRANDED_ADVICE: Final = (
+    "The NodePool has a limit of 0. Make sure that surge.successorNodePools selects another NodePool"
+    " that has room, is neither halted nor frozen, and suits the Pods' node selectors and tolerations."
+)
 
 
 def has_room_elsewhere(

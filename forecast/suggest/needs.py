@@ -13,14 +13,17 @@ from typing import Final, Literal
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import longest_protected_job
 from forecast.model.nodes import without_surge_usage
+from forecast.model.other_pools import pools_taking_over
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, drift_budgets_of, parse_disruption
 from forecast.recommended import recommended_policy
+from forecast.suggest.successor_pools import can_be_emptied, with_successor_pools
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Window
+from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.max_age import allows_expire_after, recommended_reserve
@@ -153,14 +156,18 @@ def needs_of(
     as_is = Needs(pool, governance, pool, current)
     if not request.includes(pool.name):
         return replace(as_is, left_out="skipped")
-    if is_retired(pool):
+    first = _with_flags(current or _first_policy(fleet, governance, request, now), request)
+    policy = with_successor_pools(fleet, obs, first)
+    if is_retired(pool) and (
+        pool.name in request.recreate or not can_be_emptied(fleet, obs, policy)
+    ):
         return replace(as_is, left_out="retired")
     only_drift = as_is
-    if current is not None and is_usable(current, pool, now):
+    # The drift budget alone would keep Karpenter from emptying a retired NodePool.
+    if current is not None and is_usable(current, pool, now) and not is_retired(pool):
         only_drift = _covering_drift(as_is, current, fleet, now)
-    policy = _with_flags(current or _first_policy(fleet, governance, request, now), request)
     if pool.name in request.recreate or _needs_recreate(fleet, obs, policy, current):
-        policy = own_recreate_policy(policy).policy
+        policy = own_recreate_policy(first).policy
         if current is None:
             # Recreate leaves the choice of the new node to Karpenter.
             policy = replace(policy, required=DEFAULT_POLICY.required)
@@ -168,7 +175,7 @@ def needs_of(
         if (fitted := _fitted(policy, pool, now)) is None:
             return replace(only_drift, left_out="shortLived")
         policy = fitted
-    limits = _raised_limits(fleet, obs, recreate=policy.recreate)
+    limits = _raised_limits(fleet, obs, policy)
     changed = replace(pool, limits={**pool.limits, **limits})
     is_fine = current and not any(n.cause or (n.rotation and n.rotation.last_chance) for n in today)
     keeps_jobs = is_fine or policy.jobs != DEFAULT_JOBS
@@ -182,6 +189,20 @@ def needs_of(
         needs = replace(needs, changed=pool)
     needs = _with_max_age(needs, request, now)
     return replace(needs, fallback=only_drift if only_drift.is_changed else None)
+
+
+def sharing_successor_pools(needs: Sequence[Needs]) -> list[Needs]:
+    """Return the needs with ``surge.successorNodePools`` for each NodePool where that saves a policy."""
+    wanted = {each.policy for each in needs}
+    shared = []
+    for each in needs:
+        policy = each.policy
+        if policy is not None and policy.successor_pools is None and not each.left_out:
+            choosing = replace(policy, successor_pools=Selector())
+            if choosing in wanted:
+                policy = choosing
+        shared.append(replace(each, policy=policy))
+    return shared
 
 
 def _with_max_age(needs: Needs, request: Request, now: datetime) -> Needs:
@@ -304,26 +325,31 @@ def _needs_recreate(fleet: Fleet, obs: Observation, policy: Policy, current: Pol
     if current is not None and current.move_first:
         return False
     return bool(
-        _exceeded_limits(fleet, obs, recreate=False)
+        _exceeded_limits(fleet, obs, policy)
         and not could_surge(obs.pool)
-        and not _exceeded_limits(fleet, obs, recreate=True)
+        and not _exceeded_limits(fleet, obs, own_recreate_policy(policy).policy)
     )
 
 
-def _exceeded_limits(fleet: Fleet, obs: Observation, *, recreate: bool) -> set[str]:
-    return {
-        name
-        for claim in obs.claims
-        if not claim.deleting
-        for name in limits_blocking_successor(obs, fleet, claim, in_its_place=recreate)
-    }
+def _exceeded_limits(fleet: Fleet, obs: Observation, policy: Policy) -> set[str]:
+    """Return the limits that call for Recreate or a higher value. A limit of 0 is meant to stay."""
+    exceeded: set[str] = set()
+    if is_retired(obs.pool):
+        return exceeded
+    for claim in obs.claims:
+        if claim.deleting:
+            continue
+        limits = limits_blocking_successor(obs, fleet, claim, in_its_place=policy.recreate)
+        if limits and not pools_taking_over(fleet, obs, policy, claim):
+            exceeded.update(limits)
+    return exceeded
 
 
-def _raised_limits(fleet: Fleet, obs: Observation, *, recreate: bool) -> Mapping[str, Fraction]:
+def _raised_limits(fleet: Fleet, obs: Observation, policy: Policy) -> Mapping[str, Fraction]:
     """Return the limits that must be raised, each with room for one more of the largest nodes."""
     sizes = [with_minimum_cpus(obs.pool, instance_capacity(claim)) for claim in obs.claims]
     limits = {}
-    for name in sorted(_exceeded_limits(fleet, obs, recreate=recreate)):
+    for name in sorted(_exceeded_limits(fleet, obs, policy)):
         amount = obs.pool.used.get(name, 0) + max(size.get(name, 1) for size in sizes)
         unit = GIB if amount >= GIB else 1
         limits[name] = Fraction(ceil(max(amount, obs.pool.limits[name]) / unit) * unit)

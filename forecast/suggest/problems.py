@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
+from forecast.model.other_pools import STRANDED_ADVICE
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
@@ -16,6 +17,7 @@ from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.policy.unrotatable import is_retired
 
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
@@ -52,7 +54,9 @@ def find_problems(
         if each.left_out == "retired":
             problems += (replace(problem, advice=_RETIRING) for problem in expiring)
             continue
-        problems += expiring
+        for problem in expiring:
+            is_stranded = problem.code == Reason.NO_HEADROOM and is_retired(each.pool)
+            problems.append(replace(problem, advice=STRANDED_ADVICE) if is_stranded else problem)
         codes = {code for code, _ in late}
         names = {node.claim.name for _, node in late}
         at_risk = (
@@ -91,7 +95,11 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
     is_refused = has_new_hours or (current and pool.name in request.recreate)
     outcome: Outcome = "unchanged" if is_refused else "notRotated"
     if needs.left_out == "retired":
-        meaning = "it has a limit of 0, and noderotation cannot move nodes to another NodePool"
+        meaning = "it has a limit of 0, and noderotation cannot move its Pods to any other NodePool"
+        if pool.name in request.recreate or (current is not None and not current.move_first):
+            meaning = (
+                "it has a limit of 0, and only strategy: MoveFirst moves Pods to another NodePool"
+            )
         yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, _RETIRING)
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)

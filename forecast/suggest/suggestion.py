@@ -27,7 +27,13 @@ from forecast.suggest.comparison import (
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
-from forecast.suggest.needs import Needs, Request, longer_expire_after, needs_of
+from forecast.suggest.needs import (
+    Needs,
+    Request,
+    longer_expire_after,
+    needs_of,
+    sharing_successor_pools,
+)
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
@@ -37,7 +43,7 @@ from forecast.wording import counted, named_pools
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
+from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity, is_retired
 
 _LEAST_SAVING: Final = 0.01
 
@@ -118,6 +124,7 @@ def suggest(
         )
         for pool in fleet.pools()
     ]
+    mildest = sharing_successor_pools(mildest)
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:
@@ -278,6 +285,8 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
             and not (e.pool.static or e.pool.name in request.recreate)
             and not (e.current and e.current.recreate)
         ],
+        "The Pods of {} (limit of 0) move to other NodePools as their nodes become due. To move them"
+        " sooner, use `noderotation rotate`.": [e for e, _ in new if is_retired(e.pool)],
         "Consider strategy: MoveFirst for {}. It can go back if Pods fail on a new node.": [
             e for e, policy in new if not (policy.move_first or policy.recreate)
         ],

@@ -12,6 +12,7 @@ from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import STRANDED_ADVICE
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
@@ -96,7 +97,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
             key = (fate(life), causes.Meaning(causes.meaning(code)))
             advice = causes.advice_for(life.cause, life.claim.pool)
             if code == Reason.NO_HEADROOM and is_retired(pool.pool):
-                advice = RETIRED_ADVICE
+                has_choice = pool.policy is not None and pool.policy.successor_pools is not None
+                advice = STRANDED_ADVICE if has_choice else RETIRED_ADVICE
             group = Trouble(code, *key, with_template_warning(advice, pool.pool))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():
