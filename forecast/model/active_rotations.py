@@ -125,9 +125,12 @@ def _with_successors(obs: Observation, rotations: list[ActiveRotation]) -> Itera
         # The new NodeClaim's name is recorded on the old NodeClaim only after the placeholder Pod, which
         # makes Karpenter provision the new node, is scheduled. Until then, guess: take the first NodeClaim
         # that was created since the rotation started and belongs to no other rotation.
-        matches = named or [
-            c for c in not_deleting if c.created >= rotation.start and c.name not in taken
-        ]
+        matches = named
+        # A move begins only once its successor is recorded.
+        if not named and not (rotation.is_moving and rotation.claim.surge_claim):
+            matches = [
+                c for c in not_deleting if c.created >= rotation.start and c.name not in taken
+            ]
         taken.update(claim.name for claim in matches[:1])
         yield replace(rotation, successor=matches[0]) if matches else rotation
 

@@ -12,7 +12,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from forecast.model.causes import with_period
-from forecast.model.failing_moves import expected_return, workloads_down
+from forecast.model.failing_moves import expected_return, with_expected_stop, workloads_down
 from forecast.model.fleet import Fleet
 from forecast.model.move_status import pool_wait_of
 from forecast.model.simulated_node import SimulatedNode
@@ -47,6 +47,8 @@ class Failure(NamedTuple):
     cause: str
     workloads: tuple[str, ...] = ()
     """The keys of the workloads that have failed in a move."""
+    has_outage: bool = False
+    """Whether the attempt has left a workload without a Ready Pod now."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +80,10 @@ def find_failed_nodes(
     in_service = [life for life in lives if not life.generation and not life.claim.deleting]
     examined = (_failed_node(by_pool[life.claim.pool], life, in_service) for life in in_service)
     found = [node for node in examined if node is not None]
-    return sorted(found, key=lambda node: (not node.last.workloads, node.first_expiry))
+    return sorted(
+        found,
+        key=lambda node: (not node.last.has_outage, not node.last.workloads, node.first_expiry),
+    )
 
 
 def affecting(nodes: Iterable[FailedNode], is_asked: Callable[[Claim], bool]) -> list[FailedNode]:
@@ -131,20 +136,21 @@ def _failed_node(
 def _failure_in_progress(
     fleet: Fleet, policy: Policy, claim: Claim, now: datetime
 ) -> Failure | None:
-    move = claim.move
+    move = with_expected_stop(fleet, policy, claim, now).move
     if not isinstance(move, MoveState):
         return None
+    down = workloads_down(fleet, policy, claim, now)
+    outage = f"No Pod of {format_name_list(down, 3)} is Ready now. " if down else ""
     if entry := expected_return(fleet, policy, claim, now):
         kind = FailureKind.MOVE_FAILING if move.returned is None else FailureKind.RETURNING
         cause = with_period(entry.cause) if entry.cause else ""
-        if down := workloads_down(fleet, policy, claim, now):
-            cause = f"No Pod of {format_name_list(down, 3)} is Ready now. {cause}".rstrip()
-        return Failure(kind, entry.at, cause, entry.workloads)
+        cause = f"{outage}{cause}".rstrip()
+        return Failure(kind, entry.at, cause, entry.workloads, has_outage=bool(down))
     if move.is_advancing or (move.ended or move.stop_reason) in NOT_FAILURES:
         return None
     because = f", because {move.cause}" if move.cause else ""
-    cause = with_period(f"The move has stopped{because}")
-    return Failure(FailureKind.MOVE_STOPPED, move.stopped or now, cause)
+    cause = with_period(f"{outage}The move has stopped{because}")
+    return Failure(FailureKind.MOVE_STOPPED, move.stopped or now, cause, has_outage=bool(down))
 
 
 def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:

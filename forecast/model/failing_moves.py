@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from forecast.model.fleet import Fleet
+from hooks.rotation.checks.successor_pools import open_pools
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.moves import MoveState, Return, Returns
@@ -13,6 +14,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.progress import Progress, read_progress
 
 
@@ -53,14 +55,36 @@ def expected_return(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -
     return min(returns, key=lambda each: each.at, default=None)
 
 
+def with_expected_stop(fleet: Fleet, policy: Policy, claim: Claim, now: datetime) -> Claim:
+    """Return the NodeClaim with its move stopped, if the successor can take no more Pods."""
+    move = claim.move
+    if not isinstance(move, MoveState) or not move.is_advancing:
+        return claim
+    if not claim.is_moving or claim.deleting:
+        return claim
+    successor = fleet.claim(claim.surge_claim or "")
+    # The input may be incomplete, so only the hook server can tell that a successor is gone.
+    if successor is None or successor.node_name != move.successor:
+        return claim
+    if successor.deleting:
+        reason = Reason.HOST_LEAVING
+        cause = f"its successor, NodeClaim {successor.name}, is being deleted"
+    elif successor.pool not in open_pools(fleet, policy, fleet.policies, now) | {claim.pool}:
+        reason = Reason.HOST_OF_ANOTHER_POOL
+        cause = reason.traits.meaning
+    else:
+        return claim
+    return replace(claim, move=replace(move, stopped=now, stop_reason=reason, cause=cause))
+
+
 def with_expected_returns(fleet: Fleet, policy: Policy, obs: Observation) -> Observation:
-    """Return the observation with the records that the hook server writes when its failing moves go back."""
+    """Return the observation with the records that the hook server writes when moves stop or go back."""
     claims = []
     returns = list(obs.pool.returns.moves)
     for claim in obs.claims:
         entry = expected_return(fleet, policy, claim, obs.now)
         if entry is None or not isinstance(claim.move, MoveState):
-            claims.append(claim)
+            claims.append(with_expected_stop(fleet, policy, claim, obs.now))
             continue
         claims.append(replace(claim, move=replace(claim.move, returned=entry.at)))
         if all(each.at != entry.at for each in obs.pool.returns.of_claim(claim.name)):

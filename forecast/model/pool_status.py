@@ -14,6 +14,8 @@ from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, planned_closings_of
 from forecast.model.draining import describe_drains, draining_nodes
+from forecast.model.failed_nodes import FailedNode
+from forecast.model.failing_moves import with_expected_stop
 from forecast.model.fleet import Fleet
 from forecast.model.outlook import Timers, outlook_of, stuck_workloads
 from forecast.model.overdue import OverdueNode, overdue_nodes
@@ -95,6 +97,8 @@ class PoolStatusReport:
     request: RequestProgress | None
     paused_until: datetime | None
     overdue: Sequence[OverdueNode] = ()
+    failed: Sequence[FailedNode] = ()
+    """The nodes whose last attempt has failed. ``done`` and ``request`` assume that a retry succeeds."""
 
     @property
     def phase(self) -> Phase:
@@ -241,6 +245,9 @@ def _rotations_in_progress(
     fleet: Fleet, obs: Observation, policy: Policy | None, nodes: Sequence[SimulatedNode]
 ) -> list[RotationProgress]:
     early = {node.claim.name for node in nodes if node.trigger == "Ahead"}
+    if policy is not None:
+        claims = (with_expected_stop(fleet, policy, claim, obs.now) for claim in obs.claims)
+        obs = replace(obs, claims=tuple(claims))
     rotations = []
     for active in active_rotations_of(obs):
         progress = _rotation_status(fleet, active, policy, obs.now)

@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison, compare
+from forecast.model.failed_nodes import FailedNode, find_failed_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.plan import ExistingNodes, Plan, PoolPlan, initial_states_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
@@ -29,6 +30,7 @@ class PoolForecast:
     linked: frozenset[str] = frozenset()
     """The NodePools whose rotations can delay those of this one."""
     policy: Policy | None = None
+    failed: Sequence[FailedNode] = ()
 
     def expiries(self, span: timedelta) -> list[datetime]:
         """Return the times within ``span`` at which nodes expire, in order."""
@@ -57,7 +59,8 @@ def forecast_pools(
             name = state.obs.pool.name
             policy = state.governance.policy
             linked = forecasts[name].linked if name in forecasts else names
-            forecasts[name] = PoolForecast(now, nodes[name], run.span, linked, policy)
+            failed = find_failed_nodes(states, nodes[name])
+            forecasts[name] = PoolForecast(now, nodes[name], run.span, linked, policy, failed)
     return forecasts
 
 

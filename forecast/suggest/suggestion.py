@@ -11,6 +11,7 @@ from typing import Final
 from forecast.check_report import PoolSchedule, Row, build_check_report
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison
+from forecast.model.failed_nodes import FailedNode
 from forecast.model.fleet import Fleet
 from forecast.model.pod_risks import EXPLANATIONS, PDB_CLOSES
 from forecast.model.replicas import replicas_of
@@ -81,6 +82,8 @@ class Suggestion:
     compared_span: timedelta
     cluster: Snapshot
     """The cluster as it is."""
+    failed: Sequence[FailedNode]
+    """The nodes whose last attempt has failed. The forecast assumes that a retry succeeds."""
 
     @property
     def span(self) -> timedelta:
@@ -189,6 +192,7 @@ def suggest(
         compare_with_today((active, applied.fleet), alone, today, after),
         alone.assumed.span,
         cluster,
+        [node for name in spans for node in after[name].failed],
     )
 
 

@@ -17,6 +17,7 @@ import click
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.inputs import Note
 from forecast.model.alone import build_alone
+from forecast.model.failed_nodes import find_failed_nodes
 from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
@@ -181,5 +182,11 @@ def _statuses(
         closable = node.load.job_wait is not None and not node.generation
         return node.claim.pool in names and (due or closable)
 
-    nodes = simulate_until(initial_states_of(fleet, now, simulated), now, assumed, is_reported)
-    return [pool_status_of(fleet, pool, now, nodes.get(pool.name, ())) for pool in shown]
+    states = initial_states_of(fleet, now, simulated)
+    nodes = simulate_until(states, now, assumed, is_reported)
+    statuses = []
+    for pool in shown:
+        lives = nodes.get(pool.name, ())
+        status = pool_status_of(fleet, pool, now, lives)
+        statuses.append(replace(status, failed=find_failed_nodes(states, lives)))
+    return statuses

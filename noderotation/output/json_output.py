@@ -21,6 +21,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.comparison import comparison_fields
+from noderotation.output.failed_nodes import failed_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
@@ -193,6 +194,7 @@ def status_json(
                 "driftFindings": [
                     {"code": f.code, "message": f.message} for f in outlook.findings()
                 ],
+                **failed_fields(status.failed),
             }
             for status, outlook in zip(pools, drift, strict=True)
         ],

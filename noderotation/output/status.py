@@ -12,6 +12,7 @@ from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.causes import with_period
+from forecast.model.failed_nodes import affecting
 from forecast.model.pool_status import PoolStatusReport
 from forecast.model.request_outcomes import last_end, unblocked
 from forecast.model.simulated_node import Cause
@@ -20,7 +21,7 @@ from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.state.halt import explain_halt
-from noderotation.output import closing, move_first, words
+from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.rollout import finish_sentence, karpenter_sentence
 from noderotation.wrapping import fit_lines, terminal_width
@@ -63,7 +64,7 @@ def status_text(
         for status in pools
     ]
     lines = table_lines(header, rows) or ["There are no NodePools."]
-    summary = [*_pause_sentences(pools), *_progress_sentences(pools)]
+    summary = [*_failure_sentences(pools), *_pause_sentences(pools), *_progress_sentences(pools)]
     requested = {each.claim.name: each for s in pools if s.request for each in s.request.left}
     drifted = {claim.name for each in drift for claim in each.claims if claim.drifted}
     # The progress of a request already says what happens to its nodes.
@@ -76,6 +77,13 @@ def status_text(
     if any(s.policy for s in pools) and len(lines) + len(_LEGEND) + len(foot) <= SCREEN_HEIGHT:
         lines += _LEGEND
     return "\n".join(fit_lines([*lines, *foot], terminal_width())).rstrip()
+
+
+def _failure_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
+    failed = [node for status in pools for node in status.failed]
+    yield from (node.last.cause for node in failed if node.last.has_outage)
+    if failed:
+        yield f"{failed_nodes.headline(failed)} DONE assumes that a retry succeeds."
 
 
 def _pause_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
@@ -108,7 +116,10 @@ def _progress_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
     if stalled := [pool for pool, request in requests.items() if request.is_stalled]:
         yield f"The end is unknown, because no rotation can start in {all_named('NodePool', stalled)}."
         return
-    yield finish_sentence(free, len(left), UTC)
+    promised = {each.claim.name for each in free}
+    failed = (node for status in pools for node in status.failed)
+    doubts = affecting(failed, lambda claim: claim.name in promised)
+    yield failed_nodes.conditional(finish_sentence(free, len(left), UTC), doubts)
     yield karpenter_sentence(free)
     if later := len(left) - blocked - len(free):
         yield f"The forecast is too short for {counted(later, 'node')}. Add --for 365d to extend it."

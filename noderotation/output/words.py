@@ -433,6 +433,8 @@ def _describe_successor(flight: ActiveRotation) -> str:
         new = flight.successor
         place = "" if new.pool == flight.claim.pool else f" of NodePool {new.pool}"
         successor = f"The new node is NodeClaim {new.name}{place}."
+    elif flight.is_moving and flight.move is not None:
+        successor = f"The successor was Node {flight.move.successor}."
     elif flight.deleted is None:
         successor = "No successor has been found yet."
     else:

@@ -82,6 +82,8 @@ def downtime_headline(report: Report) -> str:
     count = comparison.expected.total.workloads_down
     text = f"{counted(count, 'workload') if count else 'No workload'} will go down {period(report)}"
     if not count:
+        if any(node.last.has_outage for node in report.plan.failed):
+            text = f"No further workload will go down {period(report)}"
         text = failed_nodes.conditional(text, report.plan.failed)
     if comparison.expected is comparison.alone:
         return f"{text}."

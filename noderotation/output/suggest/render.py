@@ -20,6 +20,7 @@ from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.governance import specificity
 from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.output import failed_nodes
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
@@ -200,6 +201,13 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
 
 
 def _verdict(suggestion: Suggestion) -> str:
+    forecast = _expiry_verdict(suggestion)
+    if not suggestion.failed:
+        return forecast
+    return f"{failed_nodes.headline(suggestion.failed)} `noderotation plan` says why. {forecast}"
+
+
+def _expiry_verdict(suggestion: Suggestion) -> str:
     drafts, count = suggestion.drafts, suggestion.expiring
     if not drafts:
         return "No policy can rotate these NodePools."
@@ -213,6 +221,8 @@ def _verdict(suggestion: Suggestion) -> str:
     if is_partial or suggestion.request.pools or suggestion.request.skipped_pools:
         nodes += f" of {named_pools(suggestion.spans)}"
     outcome = f"{nodes} will expire in the next {_period(suggestion)}"
+    if suggestion.failed:
+        outcome += f", but only {failed_nodes.condition(suggestion.failed).lower()}"
     if not any(each.is_changed for draft in drafts for each in draft.members):
         is_refused = any(each.outcome == "unchanged" for each in suggestion.problems)
         why = "your flags would make nodes expire" if is_refused else "no tested change is better"
@@ -390,6 +400,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             for problem in suggestion.problems
         ],
         "findings": [finding_fields(row) for row in suggestion.findings],
+        **failed_nodes.failed_fields(suggestion.failed),
         "margin": {
             "provisioningSeconds": slow.provisioning or ZERO,
             "drainSeconds": slow.drain or ZERO,
