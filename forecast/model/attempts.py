@@ -37,6 +37,8 @@ TICK: Final = timedelta(seconds=1)
 
 An age threshold or a timeout takes effect only strictly after its exact time, so the simulation adds this.
 """
+REST_OF_SHUTDOWN: Final = timedelta(minutes=1)
+"""How much longer an empty instance is assumed to exist, if it is slower to stop than forecast."""
 
 
 class AttemptPredictor:
@@ -105,11 +107,23 @@ class AttemptPredictor:
                 self._rolled_back_at(node, rotation, terms),
             )
         if rotation.deleted is not None:
-            return self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
+            drain = self._simulate_drain(node, rotation.lane.mode, rotation.start, rotation.deleted)
+            return self._with_shutdown(drain, rotation.claim.drained_at)
         if rotation.is_moving:
             begins = max(self._forecast_start, self._freeze_end)
             return self._simulate_evictions(node, rotation.start, begins, terms, rotation.move)
         return self._continue_surge(node, rotation, terms)
+
+    def _with_shutdown(self, drain: Attempt, drained_at: datetime | None) -> Attempt:
+        """Return the attempt with the time at which it frees its lane, if its node is already empty."""
+        if drained_at is None:
+            return drain
+        now = self._forecast_start
+        end = drain.end
+        if end is None or end <= now:
+            end = now + REST_OF_SHUTDOWN
+        freed = max(may_wait_from(self._policy, drained_at), now)
+        return replace(drain, end=end, waits_from=freed if freed < end else None)
 
     def _rolled_back_at(
         self, node: SimulatedNode, rotation: ActiveRotation, terms: MoveTerms | None

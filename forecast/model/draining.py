@@ -27,6 +27,11 @@ UNBLOCK_ADVICE: Final = (
 )
 
 
+def is_shutting_down(claim: Claim, now: datetime) -> bool:
+    """Return whether the node's drain is over, and its instance has not yet taken unusually long to stop."""
+    return claim.drained_at is not None and now - claim.drained_at <= _LONG_DRAIN
+
+
 class DrainingNode(NamedTuple):
     """A node whose NodeClaim has been deleted, and still exists."""
 
@@ -83,6 +88,8 @@ def _examine(fleet: Fleet, claim: Claim, now: datetime) -> DrainingNode:
         describe_unevictable_pods(fleet, lasting, budgets)
     )
     is_stuck = is_endless or (duration > _LONG_DRAIN and not only_waits)
+    if is_shutting_down(claim, now):
+        is_stuck = False
     return DrainingNode(claim, duration, blockers, guards, is_stuck)
 
 

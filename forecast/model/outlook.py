@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from forecast.model.draining import is_shutting_down
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.replacements import replacement_blocker
@@ -80,8 +81,9 @@ def outlook_of(
     has_turn = idle and decision.claim is not None and decision.reason is Reason.WORKLOAD_BUSY
     # The simulation starts a rotation at once, so it does not know what the real NodePool waits for.
     unforeseen = idle and not has_turn and start is not None and start <= now
+    is_empty = any(c.name == lane.lane.anchor and is_shutting_down(c, now) for c in lane.claims)
     stuck = (
-        decision.reason is Reason.DRAIN_STUCK
+        (decision.reason is Reason.DRAIN_STUCK and not is_empty)
         or any(limit < now for limit in timers.drain_limits)
         or _lacks_a_replacement(lane, governed)
         or (bool(waiting) and all(node.load.workloads & timers.stuck_workloads for node in waiting))
@@ -118,6 +120,8 @@ def stuck_workloads(fleet: Fleet, now: datetime) -> frozenset[str]:
     stuck: set[str] = set()
     for lane in (lane for pool in fleet.pools() for lane in pool.active_lanes):
         claim = fleet.claim(lane.anchor or "")
+        if claim is not None and claim.drained_at is not None:
+            continue
         grace = claim and duration_or_none(claim.termination_grace_period)
         if claim and grace and claim.deleting_since and now - claim.deleting_since > grace:
             stuck |= lane.reserved

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation, active_rotations_of
 from forecast.model.closing import ClosedNode, PlannedClosing, closed_nodes_of, planned_closings_of
-from forecast.model.draining import describe_drains, draining_nodes
+from forecast.model.draining import describe_drains, draining_nodes, is_shutting_down
 from forecast.model.failed_nodes import FailedNode
 from forecast.model.failing_moves import with_expected_stop
 from forecast.model.fleet import Fleet
@@ -262,7 +262,7 @@ def _time_limits(
     return [
         add_clamped(now, each.bound - each.elapsed)
         for each in rotations
-        if each.phase is phase and each.bound
+        if each.phase is phase and each.bound and not is_shutting_down(each.rotation.claim, now)
     ]
 
 

@@ -9,6 +9,8 @@ from typing import Final, Literal, NamedTuple
 
 from forecast.model import causes
 from forecast.model.alone import build_alone
+from forecast.model.attempts import REST_OF_SHUTDOWN
+from forecast.model.draining import is_shutting_down
 from forecast.model.evictions import Evictions
 from forecast.model.fleet import Fleet
 from forecast.model.other_pools import headroom_findings
@@ -243,6 +245,13 @@ class _Ends(NamedTuple):
         since = claim.deleting_since or self.now
         grace = duration_or_none(claim.termination_grace_period)
         end, stuck = self._drain(claim, since)
+        # The terminationGracePeriod does not limit how long an empty instance takes to stop.
+        if is_shutting_down(claim, self.now):
+            return Outcome(claim, "deleted", max(end or self.now, self.now + REST_OF_SHUTDOWN))
+        if claim.drained_at is not None:
+            detail = "The Pods have left, but Karpenter has not finished removing the instance."
+            advice = f"Check Karpenter's log and `kubectl describe nodeclaim {claim.name}`."
+            return Outcome(claim, "deleted", None, Cause(Reason.DRAIN_STUCK, detail, advice))
         if (grace and self.now - since > grace) or (end and self.now - end > _OVERDUE_AFTER):
             return Outcome(claim, "deleted", None, stuck or Cause(causes.DRAIN_BLOCKED))
         return Outcome(claim, "deleted", end and max(end, self.now), stuck)

@@ -140,7 +140,7 @@ class Rotations:
             model.events.schedule_at(attempt.end, partial(self._finish_attempt, node))
 
     def _wait(self, node: SimulatedNode) -> None:
-        """Let unrelated nodes be rotated, because only blocked Pods remain on the draining node."""
+        """Let unrelated nodes be rotated, because the draining node has only blocked Pods, or none."""
         model = self._model
         if (number := model.state.in_progress.get(node)) is None:
             return
@@ -153,6 +153,8 @@ class Rotations:
             else:
                 model.events.schedule_at(until, partial(self._wait, node))
         reserved = node.load.blocked or lane.reserved
+        if node.claim.drained_at is not None:
+            reserved = frozenset()
         model.state.lanes[number] = replace(
             lane, delete_decided=True, waiting=reserved, to_verify=move
         )

@@ -407,6 +407,11 @@ def underway(rotation: RotationProgress) -> str:
     if rotation.rotation.is_moving:
         return f"{move_first.describe_move(rotation)} {_describe_successor(rotation.rotation)}"
     flight, elapsed = rotation.rotation, roughly(rotation.elapsed)
+    if flight.claim.drained_at is not None:
+        return (
+            f"NodeClaim {flight.claim.name} was deleted {elapsed} ago. Its drain is over, and Karpenter is"
+            f" removing the instance. {_describe_successor(flight)}"
+        )
     limit = (
         "with no time limit"
         if rotation.bound is None
