@@ -74,7 +74,7 @@ def _capacity_type_kept(policy: Policy, problem: str) -> Finding:
 def _ruled_out_by_capacity_type(
     pool: Pool, claims: Sequence[Claim], selected: Sequence[Pool]
 ) -> list[str]:
-    """Return the preferred NodePools among ``selected`` that lack a capacity type of the nodes in ``pool``."""
+    """Return the preferred ``selected`` NodePools that lack a capacity type of the nodes in ``pool``."""
     in_use = {claim.capacity_type for claim in claims if claim.capacity_type}
     if not in_use:
         in_use = {"on-demand" if _allows(pool, "on-demand") else "spot"}

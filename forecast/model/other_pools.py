@@ -27,7 +27,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import pods_with_volumes
 from hooks.rotation.policy.feasibility import warnings_of_pool
-from hooks.rotation.policy.unrotatable import could_surge, is_at_limit
+from hooks.rotation.policy.unrotatable import could_surge, is_at_limit, is_retired
 from hooks.rotation.policy.windows import DAY
 
 STRANDED_ADVICE: Final = (
@@ -58,10 +58,9 @@ def headroom_findings(
         return
     for finding in warnings_of_pool(replace(policy, successor_pools=None), pool, ()):
         if finding.code == Code.NO_HEADROOM:
-            others = (
-                "No other NodePool that surge.successorNodePools selects now can provide a node."
-            )
-            yield warning(Code.NO_HEADROOM, f"{finding.message} {others}")
+            message = STRANDED_ADVICE if is_retired(pool) else finding.message
+            others = "No other NodePool in surge.successorNodePools can provide a successor."
+            yield warning(Code.NO_HEADROOM, f"{others} {message}")
 
 
 def pools_taking_over(fleet: Fleet, obs: Observation, policy: Policy, claim: Claim) -> list[Pool]:

@@ -20,6 +20,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.urgent import UrgentRequest
 from hooks.rotation.policy.due import is_requested
+from hooks.rotation.policy.unrotatable import is_retired
 
 _IMAGE_DRIFT: Final = r"AMI|Image|NodeClass|K8sVersion|^(Drifted)?$"
 """Matches the reasons of a Drifted condition that can mean a new image."""
@@ -144,7 +145,10 @@ def build_request(selectors: Selectors, fleet: Fleet, now: datetime) -> Request:
         )
     staying = [claim for claim in claims if not claim.deleting]
     marked = tuple(c for c in staying if c.created >= cutoffs.get(c.pool, c.created))
-    warnings = _same_image_warnings(staying, scope, by_image=bool(selectors.images))
+    # A retired NodePool launches no node, so its image says nothing about the successors.
+    retired = {pool.name for pool in fleet.pools() if is_retired(pool)}
+    replaced_in_place = [claim for claim in staying if claim.pool not in retired]
+    warnings = _same_image_warnings(replaced_in_place, scope, by_image=bool(selectors.images))
     return Request(claims, cutoffs, marked, tuple(warnings), tuple(notes))
 
 

@@ -251,7 +251,7 @@ class _Ends(NamedTuple):
         if claim.drained_at is not None:
             detail = "The Pods have left, but Karpenter has not finished removing the instance."
             advice = f"Check Karpenter's log and `kubectl describe nodeclaim {claim.name}`."
-            return Outcome(claim, "deleted", None, Cause(Reason.DRAIN_STUCK, detail, advice))
+            return Outcome(claim, "deleted", None, Cause(causes.UNFINISHED, detail, advice))
         if (grace and self.now - since > grace) or (end and self.now - end > _OVERDUE_AFTER):
             return Outcome(claim, "deleted", None, stuck or Cause(causes.DRAIN_BLOCKED))
         return Outcome(claim, "deleted", end and max(end, self.now), stuck)
