@@ -40,6 +40,8 @@ def _is_weighted(fleet: Fleet, obs: Observation, policy: Policy) -> bool:
         return True
     if all(other.weight == pool.weight for other in others):
         return False
+    if not obs.claims:
+        return any(is_preferred(pool, other) for other in others)
     # The Pods may tolerate a preferred NodePool's taints, or need a fallback when this one has no capacity.
     for claim in obs.claims:
         if any(each.weight != pool.weight for each in pools_taking_over(fleet, obs, policy, claim)):
