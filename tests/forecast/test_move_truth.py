@@ -11,6 +11,7 @@ import pytest
 
 from forecast.model.plan import Plan
 from hooks import names
+from simulator.cluster.controllers import kubelets
 from simulator.verdict.queries import is_leaving
 from tests.forecast.test_truth import ASSUMED, MINUTE, compare, window
 from tests.scenarios.apps import Apps, budget_over
@@ -141,19 +142,57 @@ def test_the_node_of_a_hung_pod_goes_first_and_the_others_follow() -> None:
     assert [life.node_name == last for life in made.lives if life.rotation] == [True, False, False]
 
 
+def break_new_nodes(stage: EmbeddedStage, world: World, minutes: int) -> None:
+    """Keep Pods from becoming Ready on new nodes for a while, without a change to the template."""
+    old = set(world.claims())
+    fault = {"metadata": {"annotations": {kubelets.READY_AFTER: "never"}}}
+    for _ in range(2 * minutes):
+        stage.pause(30)
+        for name in set(world.claims()) - old:
+            stage.api.patch("NodeClaim", name, fault)
+    for name in world.claims():
+        world.annotate_node(world.node_of(name)["metadata"]["name"], {kubelets.READY_AFTER: None})
+
+
 def test_after_returns_the_nodes_wait_for_the_next_window() -> None:
     with DirectStage("w") as stage:
         world = a_pool(stage, "2500m", web=(2, "20s"), api=(2, "20s"))
-        set_image(world, "never")
         first = stage.now().replace(second=0, microsecond=0)
         second = first + 22 * MINUTE
         windows = [window(first, 18), window(second, 30)]
         rotate_all(stage, world, maintenanceWindows=windows, safety={"recoveryTimeout": "2m"})
-        stage.pause(12 * 60)
+        # A repair of the template would end the wait at once.
+        break_new_nodes(stage, world, 12)
         assert len(foresee(stage, ASSUMED).pools[0].pool.returns.moves) == 2
-        set_image(world, "20s")
         made = compare(stage, [world], replace(ASSUMED, span=30 * MINUTE))
     assert (planned(made)[0].at, len(planned(made))) == (second, 4)
+
+
+def test_a_retired_nodepool_is_emptied_as_forecast() -> None:
+    def status(*pool: str) -> Any:
+        ran = stage.command("status", *pool, "-o", "json", "--at", asked_at)
+        return json.loads(ran.output)["pools"]
+
+    with EmbeddedStage("w") as stage:
+        world = a_pool(stage, "2500m", web=(2, "1m"))
+        spare = world.pool()
+        del spare["status"]
+        stage.api.apply_objects(spare | {"metadata": {"name": "w1", "labels": {"pool": "w0"}}})
+        stage.api.patch("NodePool", "w0", {"spec": {"limits": {"cpu": "0"}}})
+        stage.pause(30)
+        rotate_all(stage, world, surge={"successorNodePools": {}})
+        stage.pause(90)
+        asked_at = stamp(stage.now())
+        retired, other = status()
+        assert [retired, other] == status("w0") + status("w1")
+        assert retired["rotations"][0]["successorNodePool"] == "w1"
+        assert (other["reason"], other["blockers"]) == ("NoCandidate", [])
+        made = compare(stage, [world], replace(ASSUMED, span=8 * MINUTE))
+        assert_deletes_agree(stage, made)
+        pools = [
+            each["metadata"]["labels"][names.NODEPOOL_LABEL] for each in stage.api.find("NodeClaim")
+        ]
+    assert (len(planned(made)), pools) == (2, ["w1", "w1"])
 
 
 def test_status_resume_and_abort_work_on_a_running_cluster() -> None:
