@@ -16,7 +16,7 @@ import pytest
 from hooks.cluster.connection import CALL_TIMEOUT
 from tests.cli.conftest import Run
 from tests.cluster.standin import LONG, NOT_SERVED, Reply, Seen, StandIn, status_of
-from tests.forecast.dumps import policy
+from tests.forecast.dumps import node, policy, pool
 from tests.manifest_files import ALL, HOOKS, SYSTEM, the
 from tests.support.old_ca import OldCa
 
@@ -382,3 +382,35 @@ def test_traces_need_a_policy_and_periodic_calls(run: Run, firewalled: Cluster) 
     assert "Apply a RotationPolicy" in result(run, "hook-calls")["fix"]
     del firewalled[DECORATOR]["spec"]["resyncPeriodSeconds"]
     assert "Apply a RotationPolicy" not in result(run, "hook-calls")["fix"]
+
+
+def test_the_placeholder_has_the_policys_choice_of_nodepools(run: Run, cluster: Cluster) -> None:
+    created = []
+
+    def create(seen: Seen) -> Reply:
+        if seen.method != "POST":
+            return Reply(200, {"items": [pod()]})
+        created.append(seen.body["spec"])
+        return Reply(201, seen.body)
+
+    metacontroller(cluster, ":v4.12.0")
+    claim, host = node("a", "40h")["items"]
+    pools = [pool(), pool("spot", weight=50)]
+    for each in (claim, *pools):
+        each["metadata"]["uid"] = each["metadata"]["name"]
+    user = {"username": "system:serviceaccount:meta:default"}
+    cluster |= {
+        POLICIES: {"items": [policy(strategy="MoveFirst", surge={"successorNodePools": {}})]},
+        PODS: create,
+        "/api/v1/nodes/a": host,
+        "/api/v1/pods": {"items": []},
+        "/apis/apps/v1/daemonsets": {"items": []},
+        "/apis/authentication.k8s.io/v1/selfsubjectreviews": {"status": {"userInfo": user}},
+        "/apis/karpenter.sh/v1/nodeclaims": {"items": [claim]},
+        "/apis/karpenter.sh/v1/nodepools": {"items": pools},
+        "/apis/karpenter.sh/v1/nodepools/api": pools[0],
+    }
+    output = run("doctor", "api", "--wait=0").stdout
+    assert len(created) == 1, output
+    assert "nodeSelector" not in created[0]
+    assert '["spot", "api"]' in json.dumps(created[0]["affinity"])

@@ -182,7 +182,9 @@ def test_a_fallback_nodepool_that_keeps_its_pods_is_a_finding() -> None:
 
 @pytest.mark.parametrize("existing", [[], [policy()]])
 def test_a_retired_nodepool_keeps_its_limit_of_zero(existing: list[Object]) -> None:
-    world = [*existing, limited("api", 2, -8), *nodes(2, "100h"), pool("new")]
+    world = [*existing, limited("api", 2, -8), *nodes(2, "100h")]
+    # Either the policy has another strategy than MoveFirst, or no NodePool can take over.
+    world += [pool("new")] if existing else []
     changes = [each for each in suggested(*world)["nodePoolChanges"] if "api" in each["nodePools"]]
     (change,) = changes
     assert (change["required"], change["driftsNodes"], "limits" in change["command"]) == (
@@ -193,10 +195,11 @@ def test_a_retired_nodepool_keeps_its_limit_of_zero(existing: list[Object]) -> N
     pause = change["patch"]["spec"]["disruption"]["budgets"][-1]
     closed = ("45 2 * * *", "23h15m") if existing else ("45 5 * * *", "20h15m")
     assert (pause["reasons"], pause["schedule"], pause["duration"]) == (["Drifted"], *closed)
-    assert "cannot move nodes to another NodePool" in said("suggest", *world)
+    why = "only strategy: MoveFirst" if existing else "cannot move its Pods to any other NodePool"
+    assert why in said("suggest", *world)
     for command in ("check", "plan --all") if existing else ():
         text = said(command, *world)
-        assert ("cannot move nodes to another NodePool" in text, "Raise" in text) == (True, False)
+        assert ("surge.successorNodePools" in text, "Raise" in text) == (True, False)
 
 
 def test_the_nodes_of_a_retired_nodepool_count_as_expiring() -> None:

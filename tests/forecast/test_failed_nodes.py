@@ -13,6 +13,7 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from noderotation.output.layout import SCREEN_HEIGHT
 from tests.forecast.dumps import NOW, Object, at, node, ours, planned, pod, policy, pool, run
+from tests.forecast.test_advice import said
 from tests.forecast.test_move_first import CAUSE, MOVE, MOVE_FIRST, STOPPED, moving, pods, prose
 
 (WEB_KEY,) = workloads_of([parse_pod(pod("web", "a"))], ())
@@ -178,3 +179,29 @@ def test_a_scout_that_was_the_only_pod_is_reported_as_down() -> None:
     assert "No Pod of ReplicaSet shop/web-5d8 is Ready now" in prose(
         "plan --for 3d", *scouting()[:-1]
     )
+
+
+@pytest.mark.parametrize("command", ["status", "suggest"])
+def test_status_and_suggest_name_the_failure_first(command: str) -> None:
+    text = said(command, *rolled_back()).lower()
+    assert text.index("nodeclaim a has failed") < text.index("if the retry succeeds")
+    assert '"failedNodes"' in run(f"{command} -o json", *rolled_back()).stdout
+
+
+def test_a_move_whose_successor_is_being_deleted_has_failed() -> None:
+    rules, own, old, *_ = moving(replace(MOVE, workloads=(replace(SCOUTED, left=0),)))
+    lost = node("new", "335h56m", deleted="-1m")
+    world = (
+        rules,
+        own,
+        old,
+        lost,
+        *pods("web", "", 2, None, age="1m"),
+        pod("api", "a"),
+        pod("api", "b"),
+    )
+    text = prose("status", *world)
+    assert text.startswith("No Pod of ReplicaSet shop/web-5d8 is Ready now.")
+    assert "NodeClaim new, is being deleted" in text
+    assert "No successor has been found" not in text
+    assert "no further workload will go down" in prose("plan", *world)

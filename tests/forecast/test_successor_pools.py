@@ -1,0 +1,193 @@
+"""Tests what the commands say about NodePools whose successors may be in other NodePools."""
+
+from __future__ import annotations
+
+import json
+from datetime import timedelta
+
+import pytest
+
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.records import Revision, VerificationRecord, Watch
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.state.records import to_annotation
+from tests.forecast.dumps import (
+    NO_DRIFT,
+    NOW,
+    Object,
+    at,
+    node,
+    ours,
+    planned,
+    pod,
+    policy,
+    pool,
+    run,
+)
+from tests.forecast.test_advice import (
+    CAPACITY_TYPE,
+    NO_CONSOLIDATION,
+    findings,
+    said,
+    with_template,
+)
+from tests.forecast.test_move_first import moving
+from tests.forecast.test_suggest import drifted, labelled, limited, nodes, suggested
+from tests.forecast.test_suggest_no_worse import follow, specs
+from tests.support.mergepatch import merged
+
+ARCH = "kubernetes.io/arch"
+ZONE = "topology.kubernetes.io/zone"
+SHOP = {"matchLabels": {"team": "shop"}}
+RETIRED = limited("api", 2, -8)
+FULL = limited("api", 2, 0)
+NODES = [*nodes(2, "60h"), pod("web", "api-0"), pod("web", "api-1")]
+NEW = labelled(pool("new"), team="shop")
+TAINTED = with_template(NEW, taints=[{"key": "gpu", "effect": "NoSchedule"}])
+
+
+def choosing(selector: Object, *required: str, **spec: object) -> Object:
+    surge = {
+        "successorNodePools": selector,
+        "matchNodeRequirements": {"required": [ARCH, *required]},
+    }
+    return policy("02:00-06:00", "UTC", strategy="MoveFirst", surge=surge, **spec)
+
+
+def only(capacity_type: str, made: Object) -> Object:
+    rule = {"key": CAPACITY_TYPE, "operator": "In", "values": [capacity_type]}
+    return with_template(made, requirements=[rule])
+
+
+ANY_POOL = choosing({})
+SPOT = only("spot", labelled(pool("spot", weight=90), team="shop"))
+ON_DEMAND = only("on-demand", pool(disruption=NO_CONSOLIDATION))
+
+
+def test_a_selector_without_a_usable_nodepool_is_a_finding() -> None:
+    assert "team=shop" in findings(choosing(SHOP), pool())["NoSuccessorNodePool"]
+    assert "NoSuccessorNodePool" in said("plan --all", choosing(SHOP), pool(), *NODES)
+    assert findings(choosing(SHOP)) == findings(choosing(SHOP), pool(), NEW) == {}
+
+
+def test_the_field_must_cover_the_preferred_nodepool() -> None:
+    assert "surge.successorNodePools" in findings(policy(), ON_DEMAND, SPOT)["NodePoolKept"]
+    assert findings(choosing(SHOP), ON_DEMAND, SPOT) == {}
+    assert list(findings(choosing(SHOP), ON_DEMAND, NEW, pool("b", weight=5))) == ["NodePoolKept"]
+
+
+def test_a_required_capacity_type_defeats_the_field() -> None:
+    world = only("on-demand", pool()), SPOT
+    assert (
+        "prefers NodePool spot" in findings(choosing({}, CAPACITY_TYPE), *world)["CapacityTypeKept"]
+    )
+    # The requirement is dropped if no selected NodePool allows the old value.
+    assert findings(choosing(SHOP, CAPACITY_TYPE), *world) == {}
+
+
+@pytest.mark.parametrize("own", [RETIRED, FULL], ids=["retired", "full"])
+@pytest.mark.parametrize(
+    ("others", "has_room"),
+    [([NEW], True), ([], False), ([limited("new", 1, 0), *nodes(1, "300h", "new")], False)],
+)
+def test_limits_block_unless_another_nodepool_has_room(
+    own: Object, others: list[Object], *, has_room: bool
+) -> None:
+    world = ANY_POOL, own, *NODES, *others
+    assert ("NoHeadroom" not in findings(*world)) is has_room
+    assert ("leave no room" not in said("check", *world)) is has_room
+    assert planned(*world)["summary"]["missed"] == (0 if has_room else 2)
+    assert ("shows them as nodes of api" in said("plan --all", *world)) is has_room
+    requested = merged(own, {"metadata": {"annotations": ours(due_before=at("0s"))}})
+    answer = said("plan --by 24h", ANY_POOL, requested, *NODES, *others)
+    assert answer.startswith("Yes" if has_room else "No")
+
+
+def test_pods_that_no_other_nodepool_suits_keep_their_nodes() -> None:
+    world = RETIRED, TAINTED, *NODES
+    assert planned(ANY_POOL, *world)["summary"]["missed"] == 2
+    assert "node selectors and tolerations" in said("plan --all", ANY_POOL, *world)
+    assert "cannot move its Pods to any other NodePool" in said("suggest", *world)
+
+
+def test_a_retired_nodepool_waits_for_the_end_of_the_others_freeze() -> None:
+    plan = planned(ANY_POOL, RETIRED, pool("new", ours(freeze=at("27h"))), *NODES)
+    assert (plan["rotations"][0]["start"], plan["summary"]["missed"]) == (at("27h"), 0)
+
+
+def test_a_successor_in_another_nodepool_ends_the_drift_soak() -> None:
+    record = VerificationRecord(
+        "gone", NOW - timedelta(hours=22), (), successor="new-0", pool="new"
+    )
+    own = pool(marks=ours(watched=to_annotation(Watch((record,)))), disruption=NO_DRIFT)
+    rules = choosing({}, rotateDrifted=True, drift={"soak": "20h"})
+    plan = planned(rules, own, *map(drifted, nodes(3, "300h")), NEW, *nodes(1, "314h", "new"))
+    assert [each["start"] < at("6h") for each in plan["rotations"]] == [True] * 3
+
+
+@pytest.mark.parametrize(("other", "first"), [("new", [at("26h")]), ("", [])])
+def test_another_nodepools_bad_image_costs_only_one_night(other: str, first: list[str]) -> None:
+    failures = tuple(
+        FailedWorkload(key, points_to=Cause.REVISION, is_rejected=True) for key in "ab"
+    )
+    entry = Return("api-0", "api-0", NOW, failures=failures, revision=Revision("bad"), pool=other)
+    own = pool(marks=ours(returns=to_annotation(Returns((entry,))), due_before=at("0s")))
+    plan = planned(ANY_POOL, own, NEW, *nodes(1, "300h"))
+    assert [each["start"] for each in plan["rotations"]] == first
+
+
+def test_status_shows_a_successor_in_another_nodepool() -> None:
+    _, own, old, _, *pods = moving()
+    world = ANY_POOL, own, old, node("new", "335h56m", of="new"), *pods
+    assert "The new node is NodeClaim new of NodePool new." in said("status", *world, NEW)
+    (rotation,) = json.loads(run("status api -o json", *world, NEW).stdout)["pools"][0]["rotations"]
+    assert (rotation["successor"], rotation["successorNodePool"]) == ("new", "new")
+    assert "has stopped" in said("status", *world, pool("new", ours(freeze=at("1h"))))
+
+
+@pytest.mark.parametrize("pools", [(ON_DEMAND, SPOT), (RETIRED, NEW), (FULL, SPOT)])
+def test_suggest_writes_one_policy_for_weighted_or_retired_nodepools(
+    pools: tuple[Object, Object],
+) -> None:
+    after, _ = follow([*pools, *NODES])
+    (spec,) = specs(after).values()
+    assert spec["surge"] == ANY_POOL["spec"]["surge"]
+    assert specs(after, "NodePool")["api"].get("limits") == pools[0]["spec"].get("limits")
+    assert set(findings(*after)) <= {"MaxAgeWithoutReserve"}
+    assert planned(*after)["summary"]["missed"] == 0
+    assert specs(follow(after)[0]) == specs(after)
+
+
+@pytest.mark.parametrize("selector", [{}, SHOP])
+@pytest.mark.parametrize("other", [NEW, SPOT])
+def test_suggest_keeps_the_users_selector_and_zone(selector: Object, other: Object) -> None:
+    rules = choosing(selector, ZONE)
+    (written,) = suggested(rules, ON_DEMAND, other, *NODES)["policies"]
+    assert written["spec"]["surge"] == rules["spec"]["surge"]
+
+
+def test_suggest_stops_requiring_the_capacity_type() -> None:
+    after, summary = follow([policy(strategy="MoveFirst"), ON_DEMAND, SPOT, *NODES])
+    (spec,) = specs(after).values()
+    assert spec["surge"]["matchNodeRequirements"]["required"] == [ZONE, ARCH]
+    assert "surge.successorNodePools: {}" in summary
+    assert findings(*after) == {}
+
+
+@pytest.mark.parametrize(
+    ("existing", "flags"),
+    [([policy()], ""), ([], "--recreate api"), ([ANY_POOL], "--recreate api")],
+)
+def test_suggest_gives_the_field_to_no_other_strategy(existing: list[Object], flags: str) -> None:
+    after, _ = follow([*existing, ON_DEMAND, SPOT, *NODES], flags)
+    (other,) = (each for each in specs(after).values() if each.get("strategy") != "MoveFirst")
+    assert "successorNodePools" not in other.get("surge", {})
+    assert "ZoneNotReplicated" not in findings(*after)
+
+
+@pytest.mark.parametrize(("own", "warns"), [(pool(), True), (RETIRED, False)])
+def test_a_retired_nodepool_does_not_pass_on_its_image(own: Object, *, warns: bool) -> None:
+    (old,) = nodes(1, "300h")
+    old["items"][0]["status"]["imageID"] = "ami-1"
+    text = said("plan --rotate-image ami-1 --by 24h", ANY_POOL, own, NEW, old)
+    assert ("will probably get the same image" in text) is warns
