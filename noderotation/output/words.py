@@ -12,6 +12,7 @@ from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import STRANDED_ADVICE
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
@@ -96,7 +97,8 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
             key = (fate(life), causes.Meaning(causes.meaning(code)))
             advice = causes.advice_for(life.cause, life.claim.pool)
             if code == Reason.NO_HEADROOM and is_retired(pool.pool):
-                advice = RETIRED_ADVICE
+                has_choice = pool.policy is not None and pool.policy.successor_pools is not None
+                advice = STRANDED_ADVICE if has_choice else RETIRED_ADVICE
             group = Trouble(code, *key, with_template_warning(advice, pool.pool))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():
@@ -405,6 +407,11 @@ def underway(rotation: RotationProgress) -> str:
     if rotation.rotation.is_moving:
         return f"{move_first.describe_move(rotation)} {_describe_successor(rotation.rotation)}"
     flight, elapsed = rotation.rotation, roughly(rotation.elapsed)
+    if flight.claim.drained_at is not None:
+        return (
+            f"NodeClaim {flight.claim.name} was deleted {elapsed} ago. Its drain is over, and Karpenter is"
+            f" removing the instance. {_describe_successor(flight)}"
+        )
     limit = (
         "with no time limit"
         if rotation.bound is None
@@ -428,7 +435,11 @@ def _describe_successor(flight: ActiveRotation) -> str:
     if flight.lane.mode is not Mode.SURGE:
         successor = f"This rotation does not wait for a new node (mode {flight.lane.mode})."
     elif flight.successor is not None:
-        successor = f"The new node is NodeClaim {flight.successor.name}."
+        new = flight.successor
+        place = "" if new.pool == flight.claim.pool else f" of NodePool {new.pool}"
+        successor = f"The new node is NodeClaim {new.name}{place}."
+    elif flight.is_moving and flight.move is not None:
+        successor = f"The successor was Node {flight.move.successor}."
     elif flight.deleted is None:
         successor = "No successor has been found yet."
     else:
