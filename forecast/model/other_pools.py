@@ -26,9 +26,9 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import pods_with_volumes
+from hooks.rotation.move.repairs import can_be_avoided, superseded
 from hooks.rotation.policy.feasibility import warnings_of_pool
-from hooks.rotation.policy.unrotatable import could_surge, is_at_limit, is_retired
-from hooks.rotation.policy.windows import DAY
+from hooks.rotation.policy.unrotatable import is_at_limit, is_retired
 
 STRANDED_ADVICE: Final = (
     "The NodePool has a limit of 0. Make sure that surge.successorNodePools selects another NodePool"
@@ -81,15 +81,5 @@ def first_unfrozen(pools: Iterable[Pool], now: datetime) -> datetime | None:
 
 def returns_at(pool: Pool, now: datetime) -> Returns:
     """Return the NodePool's returns as :mod:`hooks.rotation.upkeep.returns` will have them at ``now``."""
-    moves = []
-    for entry in pool.returns.moves:
-        blames_other_pool = bool(entry.pool) and entry.revision is not None
-        # From the next night on, a node of the own NodePool can replace the old node instead.
-        if blames_other_pool and could_surge(pool) and now - entry.at > DAY / 2:
-            is_superseded = not entry.is_own_fault
-            moves.append(
-                replace(entry, revision=None, revision_gone=None, superseded=is_superseded)
-            )
-        else:
-            moves.append(entry)
+    moves = (superseded(e) if can_be_avoided(pool, e, now) else e for e in pool.returns.moves)
     return Returns(tuple(moves))

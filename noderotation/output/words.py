@@ -449,7 +449,7 @@ def _describe_successor(flight: ActiveRotation) -> str:
             " This rotation tests a new node image or NodePool template, so no other rotation "
             "starts."
         )
-    elif flight.lane.is_waiting and not flight.lane.reserved:
+    elif flight.lane.has_released_all:
         successor += " The workloads have left the old node, so other nodes are rotated."
     elif flight.lane.is_waiting:
         successor += " The drain only waits for its remaining Pods, so unrelated nodes are rotated."

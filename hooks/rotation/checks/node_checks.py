@@ -153,7 +153,8 @@ def no_drift_probe_is_running(candidate: Candidate) -> StartBlocker | None:
     """Return a blocker for a node that drifted early while another such node is rotated as a probe."""
     situation = candidate.situation
     probe = situation.pool.drift_probe
-    if probe is None or probe.claim not in situation.claims_of_other_lanes:
+    running = (lane.anchor for lane in situation.other_lanes if not lane.has_released_all)
+    if probe is None or probe.claim not in running:
         return None
     suspect = candidate.only_drifted and drifted_early(candidate.claim)
     if not suspect or not situation.policy.safety.enforce:

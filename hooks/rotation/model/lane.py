@@ -98,6 +98,11 @@ class Lane:
         """The workloads that the lane's rotation in progress keeps other rotations from disrupting."""
         return self.waiting if self.waiting is not None and self.is_waiting else self.workloads
 
+    @property
+    def has_released_all(self) -> bool:
+        """Whether all workloads have left the old node and recovered, although the node still exists."""
+        return self.delete_decided and self.waiting == frozenset()
+
     def is_rotating(self, claim: str, uid: str) -> bool:
         """Return whether the lane's ``active-rotation`` annotation refers to this NodeClaim."""
         # If a UID is recorded, the UID must match too, which rules out another NodeClaim with the same name.

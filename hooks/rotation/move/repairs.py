@@ -22,6 +22,8 @@ from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.progress import read_members
+from hooks.rotation.policy.unrotatable import could_surge
+from hooks.rotation.policy.windows import DAY
 
 
 def without_repairs(
@@ -71,6 +73,21 @@ def seen_from_another_pool(
     if not shared:
         return pool
     return replace(pool, returns=without_repairs(reader, pool, (), safety, now, only=shared))
+
+
+def can_be_avoided(own: Pool, entry: Return, now: datetime) -> bool:
+    """Return whether the failed revision is another NodePool's, and ``own`` can provide successors instead.
+
+    That applies from the next night on. If the old node is Drifted, ``own`` may have the same bad image.
+    """
+    if not entry.pool or entry.revision is None or entry.drifted:
+        return False
+    return could_surge(own) and now - entry.at > DAY / 2
+
+
+def superseded(entry: Return) -> Return:
+    """Return the entry as it is once the next successor will have another revision."""
+    return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
 
 
 def _is_repaired(

@@ -70,7 +70,7 @@ def release_due_successor(rotation: Rotation, successor: Claim) -> tuple[Unprote
 def _release_lane(rotation: Rotation) -> Upkeep:
     """Release all workloads of a rotation whose node is empty, once they have recovered."""
     reader = rotation.brief_reader
-    if rotation.lane.waiting == frozenset() or not _have_recovered(reader, rotation.lane.to_verify):
+    if rotation.lane.has_released_all or not _have_recovered(reader, rotation.lane.to_verify):
         return Upkeep()
     return Upkeep({names.WAITING: NO_WORKLOADS})
 

@@ -21,10 +21,9 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Revision, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import ProtectNode, Write
-from hooks.rotation.move.repairs import without_repairs
+from hooks.rotation.move.repairs import can_be_avoided, superseded, without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
-from hooks.rotation.policy.unrotatable import could_surge
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import has_stayed_up, next_node_works, read_outages
 from hooks.rotation.state.records import to_annotation
@@ -158,19 +157,12 @@ def _updated(view: View, entry: Return) -> Return:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry
-    is_avoidable = _can_be_avoided(view, entry)
+    is_avoidable = can_be_avoided(view.pool, entry, view.now)
     if not is_avoidable and _has_node_like(view, entry, entry.revision):
         return replace(entry, revision_gone=None)
     if is_avoidable or _is_superseded(obs, entry, entry.revision):
-        return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
+        return superseded(entry)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
-
-
-def _can_be_avoided(view: View, entry: Return) -> bool:
-    """Return whether the own NodePool, whose nodes have not changed, takes over from the next night on."""
-    if not entry.pool or entry.drifted:
-        return False
-    return could_surge(view.pool) and view.now - entry.at > DAY / 2
 
 
 def _has_node_like(view: View, entry: Return, failed: Revision) -> bool:

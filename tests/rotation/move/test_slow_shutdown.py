@@ -50,3 +50,10 @@ def test_the_moved_pods_are_watched_meanwhile(monkeypatch: pytest.MonkeyPatch) -
     run = playing.play(replace(cluster, arrivals=arrivals, duration=3 * HOUR))
     assert not events(run, "RotationCompleted")
     assert events(run, "RotationHalted")
+
+
+def test_the_test_for_a_drift_loop_ends_with_the_drain(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(playing, "PACE", replace(playing.PACE, instance_stop=10 * HOUR))
+    arrivals = (*pairs("app", 2), NEW_IMAGE._replace(after=3 * MINUTE))
+    cluster = replace(with_features(rotateDrifted=True), arrivals=arrivals, duration=2 * HOUR)
+    assert len(playing.play(cluster).drains) == 2
