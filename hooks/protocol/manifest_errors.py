@@ -79,6 +79,7 @@ _SELECTOR_EXAMPLE: Final = "{matchLabels: {team: shop}}"
 _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
     {
         "nodePoolSelector": _SELECTOR_EXAMPLE,
+        "successorNodePools": _SELECTOR_EXAMPLE,
         "podSelector": _SELECTOR_EXAMPLE,
         "operatorManagedBudgets": _SELECTOR_EXAMPLE,
         "matchLabels": "{team: shop}",

@@ -203,16 +203,26 @@ def missing_placeholder(world: World, pool: str, claim: str, node: str) -> str |
     return _why_unusable(world, pool, _host_of_placeholder(world, claim), node)
 
 
+def _may_succeed(world: World, pool: str, host: Object) -> bool:
+    """Return whether the Node is in the NodePool, or in one that its policy selects for successors."""
+    if label(host, POOL_LABEL) == pool:
+        return True
+    own = world["NodePool"].get(("", pool))
+    other = world["NodePool"].get(("", label(host, POOL_LABEL) or ""))
+    if own is None or other is None:
+        return False
+    surges = (policy["spec"].get("surge", {}) for policy in policies_of(world, own))
+    return any(selects(e["successorNodePools"], other) for e in surges if "successorNodePools" in e)
+
+
 def _why_unusable(world: World, pool: str, host: Object | None, node: str) -> str | None:
-    if host is None or host["metadata"]["name"] == node or label(host, POOL_LABEL) != pool:
+    if host is None or host["metadata"]["name"] == node or not _may_succeed(world, pool, host):
         return "the placeholder does not run on another node of the NodePool"
     if not is_ready(host):
         return "the placeholder's node is not Ready"
     spec = host.get("spec", {})
     disrupted = any(taint["key"] == "karpenter.sh/disrupted" for taint in spec.get("taints", ()))
-    owners = [
-        c for c in of_pool(world, "NodeClaim", pool) if node_of(c) == host["metadata"]["name"]
-    ]
+    owners = [c for c in world["NodeClaim"].values() if node_of(c) == host["metadata"]["name"]]
     if spec.get("unschedulable") or disrupted or any(map(is_leaving, owners)):
         return "the placeholder's node is cordoned or is being removed"
     return None

@@ -161,13 +161,13 @@ def successor_pool_findings(
     reasons = {p.name: why_unusable(p, policies, now) for p in selected_pools(policy, pools)}
     if not all(reasons.values()):
         return
-    found = "no NodePool has such labels in its metadata.labels"
+    found = "no NodePool has such labels in its own metadata.labels, and the labels of nodes do not count"
     if reasons:
         found = format_name_list([f"{name} {why}" for name, why in reasons.items()], 5)
     yield warning(
         ObjectCode.NO_SUCCESSOR_NODEPOOL,
         f"surge.successorNodePools ({format_selector(policy.successor_pools) or '{}'}) selects no usable"
-        f" NodePool: {found}. Each node is therefore replaced in its own NodePool. Select a NodePool that"
-        " can add nodes, or remove the field.",
+        f" NodePool: {found}. A node can therefore be replaced only in its own NodePool. Select a NodePool"
+        " that can add nodes, or remove the field.",
         "spec.surge.successorNodePools",
     )

@@ -9,7 +9,7 @@ import pytest
 
 from simulator.verdict.checks import ALWAYS, complaints, judge
 from simulator.verdict.moves import kept_after_a_return
-from simulator.verdict.queries import CLOSED, POOL_LABEL
+from simulator.verdict.queries import CLOSED, MOVE, POOL_LABEL, World, missing_successor
 from tests.simulator.verdict import histories
 from tests.simulator.verdict.histories import POOL, HistoryBuilder, Step, condition, history_of
 
@@ -144,3 +144,30 @@ def test_only_a_new_strategy_or_another_move_may_change_a_kept_node(
 )
 def test_a_bad_move_is_named(steps: tuple[Step, ...], complaint: str) -> None:
     assert complaint in "\n".join(complaints(history_of(*steps), POOL, ALWAYS))
+
+
+@pytest.mark.parametrize(
+    ("surge", "is_accepted"),
+    [
+        ({}, False),
+        ({"successorNodePools": {"matchLabels": {"team": "other"}}}, False),
+        ({"successorNodePools": {"matchLabels": {"team": "shop"}}}, True),
+    ],
+)
+def test_a_successor_may_be_only_in_a_selected_nodepool(
+    surge: dict[str, object], *, is_accepted: bool
+) -> None:
+    host = {
+        "metadata": {"name": "new", "labels": {POOL_LABEL: "spot"}},
+        "status": condition("Ready"),
+    }
+    world: World = {
+        "RotationPolicy": {("", POOL): {"spec": {"surge": surge}}},
+        "NodePool": {
+            ("", POOL): {"metadata": {}},
+            ("", "spot"): {"metadata": {"labels": {"team": "shop"}}},
+        },
+        "NodeClaim": {("", "old"): {"metadata": {"annotations": {MOVE: '{"successor":"new"}'}}}},
+        "Node": {("", "new"): host},
+    }
+    assert (missing_successor(world, POOL, "old", "old") is None) is is_accepted
