@@ -9,8 +9,11 @@ from typing import Final, Literal, NamedTuple
 
 from forecast.model import causes
 from forecast.model.alone import build_alone
+from forecast.model.attempts import REST_OF_SHUTDOWN
+from forecast.model.draining import is_shutting_down
 from forecast.model.evictions import Evictions
 from forecast.model.fleet import Fleet
+from forecast.model.other_pools import headroom_findings
 from forecast.model.request import requested_claims
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.wording import counted, roughly
@@ -143,22 +146,23 @@ def outcomes_of(
         else ends.of_removal(fleet.claims.get(claim.name, claim))
         for claim in claims
     ]
-    if governance.policy and (doubt := _unsimulated_blocker(pool, governance.policy, now)):
+    if governance.policy and (doubt := _unsimulated_blocker(fleet, pool, governance.policy, now)):
         return [
             Outcome(o.claim, "stays", None, doubt) if o.how == "rotated" else o for o in outcomes
         ]
     return outcomes
 
 
-def _unsimulated_blocker(pool: Pool, policy: Policy, now: datetime) -> Cause | None:
+def _unsimulated_blocker(fleet: Fleet, pool: Pool, policy: Policy, now: datetime) -> Cause | None:
     """Return a reason not to promise the rotations that the simulation starts in the NodePool, or None."""
     if pool.health_unknown is not None:
         return Cause(Reason.HEALTH_UNKNOWN)
     # The nodes of the rotations in progress use up the limits only for a while.
+    if not pool.limits or pool.active_lanes:
+        return None
     found = (
-        findings(Timetable(policy, pool, now), (), now)
-        if pool.limits and not pool.active_lanes
-        else ()
+        *findings(Timetable(policy, pool, now), (), now),
+        *headroom_findings(policy, pool, fleet.policies, fleet.pools()),
     )
     return Cause(Reason.NO_HEADROOM) if any(f.code == Code.NO_HEADROOM for f in found) else None
 
@@ -241,6 +245,13 @@ class _Ends(NamedTuple):
         since = claim.deleting_since or self.now
         grace = duration_or_none(claim.termination_grace_period)
         end, stuck = self._drain(claim, since)
+        # The terminationGracePeriod does not limit how long an empty instance takes to stop.
+        if is_shutting_down(claim, self.now):
+            return Outcome(claim, "deleted", max(end or self.now, self.now + REST_OF_SHUTDOWN))
+        if claim.drained_at is not None:
+            detail = "The Pods have left, but Karpenter has not finished removing the instance."
+            advice = f"Check Karpenter's log and `kubectl describe nodeclaim {claim.name}`."
+            return Outcome(claim, "deleted", None, Cause(causes.UNFINISHED, detail, advice))
         if (grace and self.now - since > grace) or (end and self.now - end > _OVERDUE_AFTER):
             return Outcome(claim, "deleted", None, stuck or Cause(causes.DRAIN_BLOCKED))
         return Outcome(claim, "deleted", end and max(end, self.now), stuck)

@@ -11,6 +11,7 @@ from typing import Final
 from forecast.check_report import PoolSchedule, Row, build_check_report
 from forecast.model.alone import build_alone
 from forecast.model.comparison import Comparison
+from forecast.model.failed_nodes import FailedNode
 from forecast.model.fleet import Fleet
 from forecast.model.pod_risks import EXPLANATIONS, PDB_CLOSES
 from forecast.model.replicas import replicas_of
@@ -27,7 +28,13 @@ from forecast.suggest.comparison import (
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
-from forecast.suggest.needs import Needs, Request, longer_expire_after, needs_of
+from forecast.suggest.needs import (
+    Needs,
+    Request,
+    longer_expire_after,
+    needs_of,
+    sharing_successor_pools,
+)
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
@@ -37,7 +44,7 @@ from forecast.wording import counted, named_pools
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
+from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity, is_retired
 
 _LEAST_SAVING: Final = 0.01
 
@@ -75,6 +82,8 @@ class Suggestion:
     compared_span: timedelta
     cluster: Snapshot
     """The cluster as it is."""
+    failed: Sequence[FailedNode]
+    """The nodes whose last attempt has failed. The forecast assumes that a retry succeeds."""
 
     @property
     def span(self) -> timedelta:
@@ -118,6 +127,7 @@ def suggest(
         )
         for pool in fleet.pools()
     ]
+    mildest = sharing_successor_pools(mildest)
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:
@@ -182,6 +192,7 @@ def suggest(
         compare_with_today((active, applied.fleet), alone, today, after),
         alone.assumed.span,
         cluster,
+        [node for name in spans for node in after[name].failed],
     )
 
 
@@ -278,6 +289,8 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
             and not (e.pool.static or e.pool.name in request.recreate)
             and not (e.current and e.current.recreate)
         ],
+        "The Pods of {} (limit of 0) move to other NodePools as their nodes become due. To move them"
+        " sooner, use `noderotation rotate`.": [e for e, _ in new if is_retired(e.pool)],
         "Consider strategy: MoveFirst for {}. It can go back if Pods fail on a new node.": [
             e for e, policy in new if not (policy.move_first or policy.recreate)
         ],

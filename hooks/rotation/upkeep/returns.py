@@ -21,10 +21,9 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Revision, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.model.writes import ProtectNode, Write
-from hooks.rotation.move.repairs import without_repairs
+from hooks.rotation.move.repairs import can_be_avoided, superseded, without_repairs
 from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
-from hooks.rotation.policy.unrotatable import could_surge
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import has_stayed_up, next_node_works, read_outages
 from hooks.rotation.state.records import to_annotation
@@ -158,14 +157,24 @@ def _updated(view: View, entry: Return) -> Return:
         entry = replace(entry, faulty="")
     if entry.revision is None:
         return entry
-    is_current = any(claim.revision == entry.revision and not claim.drifted for claim in claims)
-    # From the next night on, a node of the own NodePool can replace the old node instead.
-    is_avoidable = entry.pool and could_surge(view.pool) and view.now - entry.at > DAY / 2
-    if is_current and not is_avoidable:
+    is_avoidable = can_be_avoided(view.pool, entry, view.now)
+    if not is_avoidable and _has_node_like(view, entry, entry.revision):
         return replace(entry, revision_gone=None)
     if is_avoidable or _is_superseded(obs, entry, entry.revision):
-        return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
+        return superseded(entry)
     return replace(entry, revision_gone=entry.revision_gone or view.now.replace(microsecond=0))
+
+
+def _has_node_like(view: View, entry: Return, failed: Revision) -> bool:
+    """Return whether a current node has the revision on which the Pods have failed."""
+    current = [c for c in view.obs.all_claims if not c.drifted and not c.deleting]
+    # NodePools often share their image. Trying it in each of them would take the workload down each time.
+    if entry.pool and entry.drifted and failed.image:
+        others = (claim for claim in current if claim.pool != entry.pool)
+        if any(c.revision.image == failed.image and c.created > entry.at for c in others):
+            return True
+    pool = entry.pool or view.pool.name
+    return any(claim.revision == failed and claim.pool in {"", pool} for claim in current)
 
 
 def _is_superseded(obs: Observation, entry: Return, revision: Revision) -> bool:
