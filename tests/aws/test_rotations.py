@@ -170,14 +170,8 @@ def slow_shutdown(night: AwsNight) -> None:
     night.run(night.app("web", OVER_HALF_A_NODE, replicas=2))
     for instance in night.old_instances:
         instance.shuts_down_slowly = True
-    night.pin(NEW_RELEASE)
-    night.wait_until("a node is Drifted", lambda: _has_drifted_node(night))
-    # Nodes that drift this young look like a drift loop. Without a request, noderotation would
-    # therefore finish the first rotation before it starts another.
-    for claim in night.world.claims():
-        due = {"metadata": {"annotations": {"noderotation.io/due": "true"}}}
-        night.api.patch("NodeClaim", claim, due)
     night.govern()
+    night.pin(NEW_RELEASE)
 
     def shutting_down() -> int:
         return sum(instance.state == "shutting-down" for instance in night.old_instances)
