@@ -108,7 +108,7 @@ class Fleet:
     def _other_pools(self, obs: Observation) -> tuple[OtherPool, ...] | None:
         wanted = {pool.name for pool in pools_to_read(obs, self.pools) or ()}
         # Between the windows a sync reads less, but the forecast also covers the next window.
-        wanted |= obs.pool.successor_pools
+        wanted |= obs.pool.recorded_pools
         if not wanted:
             return None
         others = []
@@ -133,7 +133,7 @@ class Fleet:
         # In an input without Pods, every workload would look deleted.
         if policy is None or not any(self.pods_on(claim.node_name) for claim in claims):
             return pool
-        for other in sorted(pool.successor_pools):
+        for other in sorted(pool.recorded_pools):
             claims += self.claims_of(other)
         return replace(pool, returns=without_repairs(self, pool, claims, policy.safety, now))
 

@@ -84,7 +84,7 @@ class View:
         return None if policy is None else Governed(self.obs, policy)
 
     @lazy
-    def successor_pools(self) -> frozenset[str]:
+    def open_pools(self) -> frozenset[str]:
         """The names of the NodePools to whose nodes this NodePool's rotations may move Pods now."""
         policy = self.governance.policy or DEFAULT_POLICY
         return open_pools(self.reader, policy, self.obs.policies, self.now) | {self.pool.name}
@@ -103,7 +103,7 @@ class View:
         return None if self.lane.anchor is None else self._find_active_claim(self.lane.anchor)
 
     def _find_active_claim(self, name: str) -> Claim | None:
-        cached = self.claim_named(name)
+        cached = next((claim for claim in self.obs.claims if claim.name == name), None)
         if cached is not None and self.lane.is_rotating(name, cached.uid):
             return cached
         # Metacontroller's cache may lag behind, so ask the API server.
@@ -351,7 +351,7 @@ class GovernedRotation(Rotation):
     def not_up_reason(self) -> Reason | None:
         """The reason why the placeholder Pod is not running on a healthy new node yet, or None if it is."""
         # Unlike not_ready_reason, this does not check whether the old node's Pods can move there.
-        return surge_ready(self.reader, self.view.successor_pools, self.claim, self.successor)
+        return surge_ready(self.reader, self.view.open_pools, self.claim, self.successor)
 
     @lazy
     def _pre_delete_objection(self) -> Objection | None:

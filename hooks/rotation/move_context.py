@@ -268,9 +268,7 @@ class MovingRotation(GovernedRotation):
 
     @property
     def _lost_successor(self) -> Reason | None:
-        return successor_refusal(
-            self.reader, self.view.successor_pools, self.claim, self.move.successor
-        )
+        return successor_refusal(self.reader, self.view.open_pools, self.claim, self.move.successor)
 
     def _end_of_window(self) -> Ending | None:
         recently = self.now - OVERTIME

@@ -32,7 +32,7 @@ class Soak(NamedTuple):
 
 def soak_of(obs: Observation, duration: timedelta) -> Soak:
     """Return which nodes are soaking. A revision has soaked when one of its nodes is ``duration`` old."""
-    obs = obs.with_successor_pools()
+    obs = obs.with_recorded_pools()
     # A Drifted node can differ from a new node in what its revision does not show.
     current = [c for c in obs.all_claims if c.ready and not c.drifted and not c.deleting]
     closed = {node.name for node in obs.all_nodes if node.closed}

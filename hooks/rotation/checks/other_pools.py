@@ -18,7 +18,7 @@ from hooks.rotation.policy.windows import open_occurrence
 def pools_to_read(obs: Observation, all_pools: Callable[[], Iterable[Pool]]) -> list[Pool] | None:
     """Return the other NodePools whose NodeClaims the sync needs, or None if it must read nothing."""
     own = obs.pool
-    wanted = set(own.successor_pools)
+    wanted = set(own.recorded_pools)
     unsettled = [e for e in own.active_lanes if e.to_verify is None or not e.delete_decided]
     if not wanted and not unsettled:
         return None

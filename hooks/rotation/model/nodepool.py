@@ -106,7 +106,7 @@ class Pool:
         return [lane for lane in self.lanes if lane.anchor is not None]
 
     @property
-    def successor_pools(self) -> frozenset[str]:
+    def recorded_pools(self) -> frozenset[str]:
         """The names of the other NodePools in which the NodePool's records have a successor."""
         records = (
             *(record for lane in self.lanes for record in (lane.to_verify, lane.verifying)),

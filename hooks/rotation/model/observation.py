@@ -98,11 +98,11 @@ class Observation:
                 return replace(self, pool=pool, claims=claims, nodes=nodes, other_pools=None)
         return self
 
-    def with_successor_pools(self) -> Observation:
+    def with_recorded_pools(self) -> Observation:
         """Return the observation without the other NodePools in which no rotation has got a successor."""
         if not self.other_pools:
             return self
-        used = self.pool.successor_pools
+        used = self.pool.recorded_pools
         return replace(self, other_pools=tuple(e for e in self.other_pools if e.pool.name in used))
 
 

@@ -78,7 +78,7 @@ def successor_node(rotation: Rotation) -> Node | None:
     host = rotation.host
     if host is None or placeholder_is_on_unusable_node(rotation):
         return None
-    return host if host.pool in rotation.view.successor_pools else None
+    return host if host.pool in rotation.view.open_pools else None
 
 
 def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
@@ -92,10 +92,7 @@ def placeholder_is_on_unusable_node(rotation: Rotation) -> bool:
     if pod.node_name == rotation.claim.node_name or host is None or host.avoided:
         return True
     # The Node's NodePool has been frozen, halted or deselected since the Pod was created.
-    if (
-        host.pool not in rotation.view.successor_pools
-        and names.NODEPOOL_LABEL not in pod.node_selector
-    ):
+    if host.pool not in rotation.view.open_pools and names.NODEPOOL_LABEL not in pod.node_selector:
         return True
     # A repair counts only while its taint is set. Otherwise each new Pod would return to the same Node.
     return (

@@ -85,7 +85,7 @@ def go_back(rotation: MovingRotation) -> Decision:
     # Returns take turns, because each closes the old nodes of the others.
     must_wait = going_back.awaits_another_return(rotation.reader, claim)
     returning = () if must_wait else workloads
-    claims = rotation.view.obs.with_successor_pools().all_claims
+    claims = rotation.view.obs.with_recorded_pools().all_claims
     move = replace(
         move,
         workloads=records,

@@ -84,7 +84,7 @@ def _review_halt_elsewhere(
     # A NodePool without a policy or without nodes never takes the halt over.
     evidence = _evidence_of_recovery(other, policy, failures)
     has_same_nodes = expected_revision(other.obs) == failures.move.new
-    if not has_same_nodes or other.pool.name not in view.successor_pools:
+    if not has_same_nodes or other.pool.name not in view.open_pools:
         evidence = evidence or _evidence_of_recovery(view, policy, failures)
     if evidence is not None:
         return _resume(view, failures, evidence)

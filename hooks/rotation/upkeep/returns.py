@@ -167,14 +167,18 @@ def _updated(view: View, entry: Return) -> Return:
 
 def _has_node_like(view: View, entry: Return, failed: Revision) -> bool:
     """Return whether a current node has the revision on which the Pods have failed."""
-    current = [c for c in view.obs.all_claims if not c.drifted and not c.deleting]
-    # NodePools often share their image. Trying it in each of them would take the workload down each time.
-    if entry.pool and entry.drifted and failed.image:
-        others = (claim for claim in current if claim.pool != entry.pool)
-        if any(c.revision.image == failed.image and c.created > entry.at for c in others):
+    for claim in view.obs.all_claims:
+        if claim.drifted or claim.deleting:
+            continue
+        if claim.pool in {"", entry.pool or view.pool.name}:
+            is_alike = claim.revision == failed
+        else:
+            # NodePools often share a new image. Trying it in each would take the workload down each time.
+            has_same_image = claim.revision.image == failed.image != ""
+            is_alike = entry.drifted and has_same_image and claim.created > entry.at
+        if is_alike:
             return True
-    pool = entry.pool or view.pool.name
-    return any(claim.revision == failed and claim.pool in {"", pool} for claim in current)
+    return False
 
 
 def _is_superseded(obs: Observation, entry: Return, revision: Revision) -> bool:
