@@ -22,6 +22,14 @@ def ignored_settings(policy: Json) -> Iterator[Finding]:
             "for Jobs, write `jobs: {enabled: false}`.",
             "spec.jobs",
         )
+    if mapping_at(spec, "surge").get("successorNodePools", {}) is None:
+        yield warning(
+            ObjectCode.SETTING_IGNORED,
+            "spec.surge.successorNodePools has no value (null). The API server drops the field, so each "
+            "node is replaced in its own NodePool. To select all NodePools, write "
+            "`successorNodePools: {}`.",
+            "spec.surge.successorNodePools",
+        )
     pre_pull = mapping_at(spec, "prePull")
     fields = [key for key in ("timeout", "failurePolicy", "imagePullSecrets") if key in pre_pull]
     if fields and pre_pull.get("enabled") is None:

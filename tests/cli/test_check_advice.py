@@ -18,6 +18,7 @@ from tests.forecast.dumps import dump, policy, pool, run
         ({"jobs": None}, "SettingIgnored: spec.jobs has no value (null)."),
         ({"prePull": {"timeout": "5m"}}, "SettingIgnored: spec.prePull sets timeout, but not"),
         ({"jobs": {}, "prePull": {"enabled": False, "timeout": "5m"}}, "No problems found."),
+        ({"surge": {"successorNodePools": None}}, "SettingIgnored: spec.surge.successorNodePools"),
         ({"prePull": {}}, "No problems found."),
         ({"jobs": True}, "but is true. For example, write `jobs: {}`."),
         ({"jobs": False}, "but is false. Write `jobs: {enabled: false}`."),
