@@ -178,7 +178,7 @@ def _verdict(answer: Answer) -> str:
 
 
 def _all_nodes(total: int) -> str:
-    return "the node" if total == 1 else f"all {total:,} nodes"
+    return {1: "the node", 2: "both nodes"}.get(total, f"all {total:,} nodes")
 
 
 def confirmation(answer: Answer) -> str:

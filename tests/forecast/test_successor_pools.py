@@ -100,7 +100,7 @@ def test_limits_block_unless_another_nodepool_has_room(
     assert ("shows them as nodes of api" in said("plan --all", *world)) is has_room
     requested = merged(own, {"metadata": {"annotations": ours(due_before=at("0s"))}})
     answer = said("plan --by 24h", ANY_POOL, requested, *NODES, *others)
-    assert answer.startswith("Yes" if has_room else "No")
+    assert answer.startswith("Yes: both nodes" if has_room else "No")
 
 
 def test_pods_that_no_other_nodepool_suits_keep_their_nodes() -> None:
