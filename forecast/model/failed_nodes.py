@@ -24,6 +24,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import deadline
+from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity
 from hooks.rotation.steps.move_end import NOT_FAILURES
 
 
@@ -165,12 +166,12 @@ def _recorded_failures(pool: Pool, claim: Claim) -> tuple[list[Failure], int]:
     # A retry changes the state, and keeps the count.
     rollbacks = claim.retry_count if isinstance(claim.retry_count, int) else 0
     if rollbacks or claim.state is ClaimState.FAILED:
-        failures.append(_last_rollback(claim))
+        failures.append(_last_rollback(pool, claim))
         count += max(rollbacks, 1)
     return failures, count
 
 
-def _last_rollback(claim: Claim) -> Failure:
+def _last_rollback(pool: Pool, claim: Claim) -> Failure:
     at = claim.failed_at if isinstance(claim.failed_at, datetime) else None
     if claim.failure_cause:
         return Failure(FailureKind.ROTATION_FAILED, at, with_period(claim.failure_cause))
@@ -184,6 +185,12 @@ def _last_rollback(claim: Claim) -> Failure:
             "No new node was available within surge.readyTimeout. Check Karpenter's log for a lack of"
             " capacity."
         )
+        if allows_only_reserved_capacity(pool):
+            cause += (
+                " The NodePool allows only reserved capacity. If the reservation is full, every retry in"
+                " this NodePool fails: enlarge the reservation, allow on-demand capacity, or run"
+                f" `noderotation suggest --recreate {pool.name}`."
+            )
         return Failure(FailureKind.NO_NEW_NODE, at, cause)
     cause = "The NodeClaim's Events name the cause, such as a rejected placeholder Pod or an abort."
     return Failure(FailureKind.ROTATION_FAILED, at, cause)

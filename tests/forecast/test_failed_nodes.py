@@ -13,7 +13,7 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import workloads_of
 from noderotation.output.layout import SCREEN_HEIGHT
 from tests.forecast.dumps import NOW, Object, at, node, ours, planned, pod, policy, pool, run
-from tests.forecast.test_advice import said
+from tests.forecast.test_advice import CAPACITY_TYPE, said, with_template
 from tests.forecast.test_move_first import CAUSE, MOVE, MOVE_FIRST, STOPPED, moving, pods, prose
 
 (WEB_KEY,) = workloads_of([parse_pod(pod("web", "a"))], ())
@@ -205,3 +205,14 @@ def test_a_move_whose_successor_is_being_deleted_has_failed() -> None:
     assert "NodeClaim new, is being deleted" in text
     assert "No successor has been found" not in text
     assert "no further workload will go down" in prose("plan", *world)
+
+
+@pytest.mark.parametrize(
+    ("types", "warns"), [(["reserved"], True), (["reserved", "on-demand"], False)]
+)
+def test_a_full_reservation_fails_every_retry(types: list[str], *, warns: bool) -> None:
+    rules, own, *rest = rolled_back()
+    own = with_template(
+        own, requirements=[{"key": CAPACITY_TYPE, "operator": "In", "values": types}]
+    )
+    assert ("suggest --recreate api" in prose("plan --pool api", rules, own, *rest)) is warns
