@@ -17,12 +17,13 @@ from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
 from forecast.model.safety_status import SkippedNode, describe_broken, describe_trial
-from forecast.model.simulated_node import Assumptions, Attempt, SimulatedNode
+from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
 from forecast.model.verification import PendingVerification
 from forecast.wording import counted, local, roughly
 from hooks.rotation.checks.hazards import JOB_REASONS
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.lane import Mode
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import why_ahead
@@ -87,6 +88,14 @@ class Trouble:
         return titles.get(self.fate, f"warning for {nodes}")
 
 
+def advice_in_pool(cause: Cause, pool: Pool, policy: Policy | None) -> str:
+    """Return what to do about a late node. The limit of a retired NodePool is meant to stay."""
+    if cause.code == Reason.NO_HEADROOM and is_retired(pool):
+        has_choice = policy is not None and policy.successor_pools is not None
+        return STRANDED_ADVICE if has_choice else RETIRED_ADVICE
+    return causes.advice_for(cause, pool.name)
+
+
 def troubles(pool: PoolPlan) -> list[Trouble]:
     """Return the problems in a NodePool's forecast, such as nodes that will expire, most serious first."""
     groups: dict[tuple[str, causes.Meaning], Trouble] = {}
@@ -95,10 +104,7 @@ def troubles(pool: PoolPlan) -> list[Trouble]:
         if life.cause is not None:
             code = life.cause.code
             key = (fate(life), causes.Meaning(causes.meaning(code)))
-            advice = causes.advice_for(life.cause, life.claim.pool)
-            if code == Reason.NO_HEADROOM and is_retired(pool.pool):
-                has_choice = pool.policy is not None and pool.policy.successor_pools is not None
-                advice = STRANDED_ADVICE if has_choice else RETIRED_ADVICE
+            advice = advice_in_pool(life.cause, pool.pool, pool.policy)
             group = Trouble(code, *key, with_template_warning(advice, pool.pool))
             groups.setdefault(key, group).nodes.append((life, life.cause.detail))
     for group in groups.values():

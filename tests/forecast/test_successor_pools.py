@@ -191,3 +191,10 @@ def test_a_retired_nodepool_does_not_pass_on_its_image(own: Object, *, warns: bo
     old["items"][0]["status"]["imageID"] = "ami-1"
     text = said("plan --rotate-image ami-1 --by 24h", ANY_POOL, own, NEW, old)
     assert ("will probably get the same image" in text) is warns
+
+
+@pytest.mark.parametrize("rules", [ANY_POOL, policy()])
+def test_the_advice_for_one_node_keeps_a_limit_of_zero(rules: Object) -> None:
+    text = said("plan --node api-0", rules, RETIRED, TAINTED, *NODES)
+    assert "surge.successorNodePools" in text
+    assert "Raise spec.limits" not in text

@@ -163,7 +163,9 @@ def _explanation(report: Report, life: SimulatedNode, cause: Cause) -> Iterator[
         ]
         yield Items("tested change", changes, wanted=3, is_urgent=True)
         return
-    advice = parts.with_names(causes.advice(cause.code), cause.code, life)
+    own = report.fleet.node_pools[life.claim.pool]
+    advice = words.advice_in_pool(cause, own, report.policy_of(own.name))
+    advice = parts.with_names(advice, cause.code, life)
     preface = "The tested policy changes save other nodes, but not this one. " if tested else ""
     yield f"What to do: {preface}{advice}"
 
