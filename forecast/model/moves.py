@@ -25,7 +25,7 @@ from forecast.model.job_ends import protection_period
 from forecast.model.replicas import Replica
 from forecast.model.simulated_node import SimulatedNode
 from hooks import names
-from hooks.rotation.model.durations import ZERO, add_clamped
+from hooks.rotation.model.durations import NEVER, ZERO, add_clamped
 from hooks.rotation.model.records import Workload
 
 
@@ -39,7 +39,7 @@ class PodMove(NamedTuple):
     how: Literal["evicted", "forced", "rolled", "stuck"]
     # When the Pod stops, or None if the drain is stuck.
     left: datetime | None = None
-    # When the new Pod is Ready, or None if no new Pod is created.
+    # When the new Pod is Ready, or None if no new Pod is created or gets a node.
     back: datetime | None = None
 
 
@@ -50,7 +50,7 @@ class Outage(NamedTuple):
     # The number of the workload's Pods, including those that are not Ready.
     replicas: int
     start: datetime
-    # None if the Pod has no owner that would create it again.
+    # None if the Pod has no owner that would create it again, or if the new Pods get no node.
     end: datetime | None
     # The node whose drain stops the last replica.
     life: SimulatedNode
@@ -93,6 +93,11 @@ def moves_of(
         allowed = evictable and _pdb_opening(replica, drain, evictable, budget_returns)
         if moved := _moved_first(replica, replicas, drain, protection):
             move = moved
+        elif replica.stranded:
+            # The graceful drain waits in vain, and the Pod uses up its share of the PDB for good.
+            move = _move(replica, drain, allowed)._replace(back=None)
+            if move.left is not None:
+                budget_returns.append(NEVER)
         elif evictable and protection.rolls and replica.pod.ready:
             ready = add_clamped(max(evictable, drain.capacity_at), POD_START)
             given_up = max(allowed or ready, add_clamped(evictable, protection.timeout))
@@ -185,7 +190,8 @@ def _pdb_opening(
     if replica.lasting_blocker or is_exhausted:
         return None
     allowed = max(replica.budgets[0].allowed, 1)
-    return max(earliest, returns[-allowed]) if len(returns) >= allowed else earliest
+    opening = max(earliest, returns[-allowed]) if len(returns) >= allowed else earliest
+    return None if opening == NEVER else opening
 
 
 def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:

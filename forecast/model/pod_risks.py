@@ -50,6 +50,13 @@ PDB_BLOCKS_RETURN: Final = "PDBBlocksReturn"
 DATABASE_PRIMARY: Final = "DatabasePrimary"
 EXPLANATIONS: Final = MappingProxyType(
     {
+        Reason.NO_SUCCESSOR_POSSIBLE: (
+            Meaning(
+                "no NodePool can provision a node for a Pod",
+                "its replacement stays Pending, unless an existing node can run it",
+            ),
+            "Change the Pod so that another NodePool can run it, or add a NodePool that suits it.",
+        ),
         POD_WITHOUT_OWNER: (
             Meaning(
                 "a Pod without an owner is deleted by the drain, and nothing creates the Pod again"
@@ -301,7 +308,7 @@ def _outage_risks(
         move = next(each for each in side.moves[workload] if each.left == outage.start)
         pod = move.replica.pod
         claim = move.replica.claim
-        if claim is None or pod.controller_kind != "ReplicaSet":
+        if claim is None or pod.controller_kind != "ReplicaSet" or move.replica.stranded:
             continue
         protection = comparison.protections[workload]
         if not (protection.rolls or protection.keeps_last):
@@ -349,6 +356,8 @@ def _workload_risks(
     fleet: Fleet, workload: Workload, replica: Replica, replicas: Sequence[Replica]
 ) -> Iterator[tuple[str, str]]:
     pod = replica.pod
+    if replica.stranded:
+        yield Reason.NO_SUCCESSOR_POSSIBLE, replica.stranded
     if not pod.controller_kind:
         yield POD_WITHOUT_OWNER, "has no owner"
     elif workload.finite or pod.controller_kind == "ReplicaSet":

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from forecast.model.fleet import Fleet
 from forecast.model.nodes import workloads_in_motion
+from forecast.model.other_pools import why_stranded
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
 from hooks.rotation.health.controllers import workload_of
@@ -32,6 +33,8 @@ class Replica(NamedTuple):
     has_role_pdb: bool = False
     # Whether a rotation in progress has used up the PDB, which therefore opens again by itself.
     is_recovering: bool = False
+    # Why no NodePool provisions a node for the Pod's replacement, or "" if one does.
+    stranded: str = ""
 
     @property
     def blocker(self) -> str:
@@ -95,14 +98,15 @@ def _with_budgets(
     for pod in pods:
         claim = claims.get(pod.node_name)
         budgets = tuple(pdb for pdb in near if pdb_selects_pod(pdb, pod) and _limits(pdb, pod))
+        stranded = "" if claim is None else why_stranded(fleet, claim, pod)
         if len(budgets) != 1 or claim is None:
-            yield Replica(pod, claim, budgets)
+            yield Replica(pod, claim, budgets, stranded=stranded)
             continue
         has_role = is_role_pdb(fleet, budgets[0], pod)
         is_managed = claim.pool in safety and is_operator_managed(safety[claim.pool], budgets[0])
         is_recovering = bool(moving and moving & workloads_of((pod,), budgets))
         yield Replica(
-            pod, claim, () if has_role or is_managed else budgets, has_role, is_recovering
+            pod, claim, () if has_role or is_managed else budgets, has_role, is_recovering, stranded
         )
 
 

@@ -8,7 +8,8 @@ from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
-from forecast.model.other_pools import STRANDED_ADVICE
+from forecast.model.fleet import Fleet
+from forecast.model.other_pools import STRANDED_ADVICE, why_stranded
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
@@ -18,6 +19,7 @@ from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.unrotatable import is_retired
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
 _ORDER: Final[Sequence[Outcome]] = ("notRotated", "unchanged", "expires", "atRisk", "forced")
@@ -42,21 +44,24 @@ class Problem:
 
 
 def find_problems(
-    needs: Sequence[Needs], expected: Results, slow: Results, request: Request
+    fleet: Fleet, needs: Sequence[Needs], expected: Results, slow: Results, request: Request
 ) -> list[Problem]:
     """Return the problems in the usual and in the pessimistic forecast, with the most serious first."""
     problems: list[Problem] = []
     for each in (each for each in needs if not each.is_skipped):
         name = each.pool.name
-        problems += _left_out(each, request)
+        problems += _left_out(fleet, each, request)
         late = [(n.cause.code, n) for n in expected.get(name, ()) if n.cause and n.missed]
         expiring = list(_grouped("expires", name, late))
         if each.left_out == "retired":
-            problems += (replace(problem, advice=_RETIRING) for problem in expiring)
+            advice = _stranded_pod_advice(fleet, name) or _RETIRING
+            problems += (replace(problem, advice=advice) for problem in expiring)
             continue
         for problem in expiring:
-            is_stranded = problem.code == Reason.NO_HEADROOM and is_retired(each.pool)
-            problems.append(replace(problem, advice=STRANDED_ADVICE) if is_stranded else problem)
+            advice = problem.advice
+            if problem.code == Reason.NO_HEADROOM and is_retired(each.pool):
+                advice = _stranded_pod_advice(fleet, name) or STRANDED_ADVICE
+            problems.append(replace(problem, advice=advice))
         codes = {code for code, _ in late}
         names = {node.claim.name for _, node in late}
         at_risk = (
@@ -88,7 +93,19 @@ def _grouped(
         yield Problem(outcome, pool, code, causes.meaning(code), advice, same)
 
 
-def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
+def _stranded_pod_advice(fleet: Fleet, pool: str) -> str:
+    """Return advice about the first Pod that not even Karpenter can move out of the NodePool, or else ""."""
+    for claim in fleet.claims_of(pool):
+        for pod in reschedulable_pods(fleet.pods_on(claim.node_name)):
+            if why := why_stranded(fleet, claim, pod):
+                return (
+                    f"Pod {pod.key} {why}. Change the Pod or add a NodePool that suits it. Otherwise it"
+                    " does not come back after its node is drained."
+                )
+    return ""
+
+
+def _left_out(fleet: Fleet, needs: Needs, request: Request) -> Iterator[Problem]:
     pool = needs.pool
     current = needs.current
     has_new_hours = current and request.window and current.windows != (request.window,)
@@ -100,7 +117,8 @@ def _left_out(needs: Needs, request: Request) -> Iterator[Problem]:
             meaning = (
                 "it has a limit of 0, and only strategy: MoveFirst moves Pods to another NodePool"
             )
-        yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, _RETIRING)
+        advice = _stranded_pod_advice(fleet, pool.name) or _RETIRING
+        yield Problem("notRotated", pool.name, Code.NO_HEADROOM, meaning, advice)
     elif needs.left_out == "shortLived":
         life = format_manifest_duration(duration_or_none(pool.expire_after) or ZERO)
         meaning = f"with expireAfter: {life}, nodes would expire between two maintenance windows"

@@ -166,7 +166,7 @@ def suggest(
         changes,
         steps_of(changes, installs=installs, applies=applies),
         find_problems(
-            needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request
+            fleet, needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request
         ),
         checked.rows,
         slow,

@@ -24,6 +24,7 @@ from noderotation.output.pod_risks import describe_risk
 
 _OUTAGE_CAUSES: Final = frozenset(
     {
+        Reason.NO_SUCCESSOR_POSSIBLE,
         pod_risks.REPLICAS_ON_ONE_NODE,
         pod_risks.REPLICAS_TIED_TO_NODE,
         pod_risks.GRACEFUL_DRAIN_TOO_SHORT,
@@ -116,6 +117,11 @@ def pod_harms(report: Report, only: Workload | None = None) -> Iterator[Harm]:
     side = report.comparison.expected
     moves = side.moves if only is None else {only: side.moves[only]}
     lasting = [move for key, own in moves.items() if not key.finite for move in own]
+    if stranded := [move for move in lasting if move.left and move.replica.stranded]:
+        why = f"and does not come back. It {_first(stranded).replica.stranded}"
+        message = _describe_stops(report, stranded, "stopped", why)
+        advice = pod_risks.EXPLANATIONS[Reason.NO_SUCCESSOR_POSSIBLE][1]
+        yield _harm(Reason.NO_SUCCESSOR_POSSIBLE, message, advice)
     if stuck := [move for move in lasting if move.how == "stuck"]:
         first = _first(stuck)
         claim, count = first.drain.life.claim, len({move.drain.life for move in stuck})
@@ -135,7 +141,8 @@ def pod_harms(report: Report, only: Workload | None = None) -> Iterator[Harm]:
         advice = with_template_warning(
             "Raise terminationGracePeriod in the NodePool's template.", pool
         )
-        if first.replica.lasting_blocker or first.replica.exhausted_budget:
+        is_used_up = first.replica.stranded and first.replica.budgets
+        if first.replica.lasting_blocker or first.replica.exhausted_budget or is_used_up:
             why, advice = (
                 f"because {first.replica.blocker} blocks its eviction",
                 _unblock_advice(first),
@@ -156,6 +163,9 @@ def pod_harms(report: Report, only: Workload | None = None) -> Iterator[Harm]:
 def _unblock_advice(move: PodMove) -> str:
     """Return what the user can do about a Pod that cannot be evicted."""
     replica = move.replica
+    # An eviction would take the workload down for good.
+    if replica.stranded:
+        return pod_risks.EXPLANATIONS[Reason.NO_SUCCESSOR_POSSIBLE][1]
     if replica.pod.do_not_disrupt:
         return "Remove the do-not-disrupt annotation from the Pod."
     if len(replica.budgets) > 1:

@@ -15,6 +15,7 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from noderotation.output import words
 from noderotation.page.levels import ALONE, FATAL, LEVELS, WARNING
@@ -152,6 +153,7 @@ class _Groups:
         for outage in report.comparison.expected.outages:
             first.setdefault(outage.workload, outage)
         codes = {
+            Reason.NO_SUCCESSOR_POSSIBLE,
             pod_risks.REPLICAS_ON_ONE_NODE,
             pod_risks.REPLICAS_TIED_TO_NODE,
             pod_risks.GRACEFUL_DRAIN_TOO_SHORT,

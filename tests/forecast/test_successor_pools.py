@@ -16,6 +16,7 @@ from tests.forecast.dumps import (
     NOW,
     Object,
     at,
+    budget,
     node,
     ours,
     planned,
@@ -198,3 +199,35 @@ def test_the_advice_for_one_node_keeps_a_limit_of_zero(rules: Object) -> None:
     text = said("plan --node api-0", rules, RETIRED, TAINTED, *NODES)
     assert "surge.successorNodePools" in text
     assert "Raise spec.limits" not in text
+
+
+def pinned_to(name: str) -> list[Object]:
+    selector = {"karpenter.sh/nodepool": name}
+    return [*nodes(2, "60h"), *(pod("web", on, nodeSelector=selector) for on in ("api-0", "api-1"))]
+
+
+@pytest.mark.parametrize("rules", [[ANY_POOL], [policy()], []])
+@pytest.mark.parametrize(
+    ("others", "requirement"),
+    [([NEW, *pinned_to("api")], "karpenter.sh/nodepool=api"), ([TAINTED, *NODES], "taint gpu")],
+)
+def test_pods_that_only_a_retired_nodepool_can_run_do_not_come_back(
+    rules: list[Object], others: list[Object], requirement: str
+) -> None:
+    world = *rules, RETIRED, *others
+    assert [each["end"] for each in planned(*world)["outages"]] == [None]
+    for command in ("plan", "plan --workload shop/web-5d8", "plan -n shop", "suggest"):
+        text = said(command, *world)
+        assert "does not come back" in text
+        assert requirement in text
+        assert "leave that to Karpenter" not in text
+
+
+def test_karpenter_moves_evicted_pods_to_a_nodepool_that_the_policy_does_not_select() -> None:
+    assert "does not come back" not in said("plan --all", policy(), RETIRED, NEW, *NODES)
+
+
+def test_a_pod_that_does_not_come_back_keeps_its_pdb_closed() -> None:
+    text = said("plan -n shop", ANY_POOL, RETIRED, NEW, *pinned_to("api"), budget("web", 1))
+    assert "PodDisruptionBudget web blocks" in text
+    assert "Change the PDB" not in text

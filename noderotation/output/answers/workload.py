@@ -158,6 +158,8 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
         return _availability(report, workload, ready - most_pods_away(moves), scope) + count
     first = parts.when(report, outages[0].start, outages[0].pool)
     if outages[0].end is None:
+        if lost := next((replica for replica in replicas if replica.stranded), None):
+            return f"goes down on {first}, and does not come back. Pod {lost.pod.name} {lost.stranded}."
         return f"is deleted on {first}, and nothing creates the Pod again."
     times = "once" if len(outages) == 1 else f"{len(outages)} times"
     return (
@@ -171,6 +173,8 @@ def _availability(report: Report, workload: Workload, fewest: int, scope: str) -
     replicas = report.comparison.replicas[workload]
     if fewest < sum(replica.pod.ready for replica in replicas):
         drop = f"drops to {fewest} of {len(replicas)} Ready Pods {scope}"
+        if any(replica.stranded for replica in replicas):
+            return f"{drop}, and does not recover."
         if workload in report.comparison.ties:
             return f"{drop}, and blocks the drain."
         if workload.kind not in {"Deployment", "ReplicaSet"} and 2 * fewest <= len(replicas):
