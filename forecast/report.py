@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, tzinfo
+from datetime import UTC, datetime, tzinfo
 from typing import Final
 
 from forecast import check_report
@@ -20,7 +20,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.job_ends import SHORTEST_REST
 from forecast.model.move_status import describe_problem, pool_wait_of, returned_nodes_of
 from forecast.model.overdue import overdue_nodes
-from forecast.model.plan import Plan, build_plan
+from forecast.model.plan import Plan, PoolPlan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
 from forecast.model.safety_status import (
@@ -31,14 +31,15 @@ from forecast.model.safety_status import (
 )
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.snapshot import Snapshot
-from forecast.wording import counted
+from forecast.wording import counted, local
 from hooks import names
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
-from hooks.rotation.model.durations import format_human_duration
+from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.move.wording import return_advice
+from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import describe_halt
 
@@ -142,7 +143,7 @@ def build_report(
         for each in check_result.figures
         if each.life and (change := each.life.by_calendar)
     )
-    notes += _assumption_notes(forecast, alone)
+    notes += _assumption_notes(cluster.fleet, forecast, alone)
     notes += _volume_notes(cluster.fleet, comparison)
     if cluster.fleet.drain_rules.is_preview:
         # Short outputs show only the first notes.
@@ -204,16 +205,31 @@ def _removal_notes(fleet: Fleet, lives: Mapping[str, Sequence[SimulatedNode]]) -
             yield Note(f"{text}: {format_name_list(omitted, 5)}.", pool)
 
 
-def _assumption_notes(plan: Plan, alone: Plan) -> Iterator[Note]:
+def _successor_note(fleet: Fleet, plan: PoolPlan) -> Note:
+    """Return which other NodePools take the Pods, and when a retired NodePool has no node left."""
+    own = plan.pool.name
+    others = {name for life in plan.lives for name in life.load.pools_elsewhere}
+    by_weight = sorted(others, key=lambda name: (-fleet.node_pools[name].weight, name))
+    text = (
+        f"Successors of NodePool {own} may be in other NodePools (by weight:"
+        f" {format_name_list(by_weight, 5)}). The forecast assumes that those have room for all of them,"
+        f" and shows them as nodes of {own}."
+    )
+    last_drain = max(life.deleted_at or NEVER for life in plan.lives if not life.generation)
+    if is_retired(plan.pool) and last_drain < NEVER:
+        text = (
+            f"NodePool {own} (limit of 0) is empty after the drain on {local(last_drain, UTC)}. Any later"
+            f" rotations are those of its successors. {text}"
+        )
+    return Note(text, own)
+
+
+def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
     if plan.assumed.job_time is None and plan.awaits_jobs:
         yield JOB_NOTE
     for each in plan.pools:
         if any(life.load.room_elsewhere_from for life in each.lives):
-            yield Note(
-                f"Successors of NodePool {each.pool.name} may be in other NodePools. The forecast assumes"
-                f" that those have room for all of them, and shows them as nodes of {each.pool.name}.",
-                each.pool.name,
-            )
+            yield _successor_note(fleet, each)
     if alone.until < plan.until:
         yield Note(
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"

@@ -112,7 +112,10 @@ def existing_nodes_of(
             movable = movable_pods_of(fleet, policy.safety, claim, obs.now)
             others = pools_taking_over(fleet, obs, policy, claim)
             load = replace(
-                load, movable=movable, room_elsewhere_from=first_unfrozen(others, obs.now)
+                load,
+                movable=movable,
+                room_elsewhere_from=first_unfrozen(others, obs.now),
+                pools_elsewhere=frozenset(other.name for other in others),
             )
         elif surging:
             load = replace(load, missing_failover=_missing_failover(fleet, policy.safety, claim))

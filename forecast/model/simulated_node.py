@@ -136,6 +136,8 @@ class NodeLoad:
     """Why each attempt to rotate the node is rolled back, if a database will not fail over."""
     room_elsewhere_from: datetime | None = None
     """From when another NodePool can provide the successor, or None if none can."""
+    pools_elsewhere: frozenset[str] = frozenset()
+    """The names of those NodePools."""
 
     @property
     def blocking_limits(self) -> tuple[str, ...]:

@@ -231,3 +231,15 @@ def test_a_pod_that_does_not_come_back_keeps_its_pdb_closed() -> None:
     text = said("plan -n shop", ANY_POOL, RETIRED, NEW, *pinned_to("api"), budget("web", 1))
     assert "PodDisruptionBudget web blocks" in text
     assert "Change the PDB" not in text
+
+
+@pytest.mark.parametrize(
+    ("own", "span", "is_emptied"),
+    [(RETIRED, "30d", True), (RETIRED, "1h", False), (FULL, "30d", False)],
+)
+def test_the_plan_says_where_the_pods_go_and_when_none_is_left(
+    own: Object, span: str, *, is_emptied: bool
+) -> None:
+    text = said(f"plan --all --pool api --for {span}", ANY_POOL, own, NEW, SPOT, *NODES)
+    assert "(by weight: spot, new)" in text
+    assert ("is empty after the drain on Mon 2026-11-02" in text) is is_emptied
