@@ -25,6 +25,7 @@ from hooks.rotation.policy.consolidation import ALWAYS, pauses_between
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.schedule import ASSUMED_GRACE_PERIOD
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.unrotatable import is_retired
 
 BLOCK_DRIFT: Final = "Block Karpenter's drift, also in Git if the NodePools are there"
 PAUSE: Final = "Pause consolidation around the windows, also in Git if the NodePools are there"
@@ -146,6 +147,9 @@ def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
 
 
 def _add_reserve(needs: Needs, _: Fleet, *, now: datetime) -> PoolChange | None:
+    # The template applies only to new nodes, and a retired NodePool gets none.
+    if is_retired(needs.pool):
+        return None
     longer = longer_expire_after(needs, now)
     if longer is None or needs.policy is None:
         return None

@@ -41,6 +41,7 @@ from forecast.suggest.runs import SHORTEST_SPAN
 from forecast.suggest.steps import Step, steps_of
 from forecast.suggest.tuning import pessimistic, tune
 from forecast.wording import counted, named_pools
+from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
@@ -159,6 +160,8 @@ def suggest(
     alone = build_alone(active, now, replace(request.assumed, span=common))
     changes = pool_changes(needs, applied.fleet, budgets, request, now)
     applies = any(draft.policy != draft.replaced for draft in drafts)
+    # A retired NodePool gets no new node that a longer expireAfter would apply to.
+    pointless = {(Code.MAX_AGE_WITHOUT_RESERVE, p.name) for p in fleet.pools() if is_retired(p)}
     return Suggestion(
         now,
         request,
@@ -168,7 +171,7 @@ def suggest(
         find_problems(
             fleet, needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request
         ),
-        checked.rows,
+        [row for row in checked.rows if (row.finding.code, row.pool) not in pointless],
         slow,
         spans,
         [
@@ -342,7 +345,7 @@ def _savings(
     by_name = {each.pool.name: each for each in needs}
     savings = {}
     for entry in pools:
-        if entry.life is None or not entry.last_windows:
+        if entry.life is None or not entry.last_windows or is_retired(by_name[entry.pool].pool):
             continue
         life = entry.life
         timetable = life.timetable

@@ -242,4 +242,11 @@ def test_the_plan_says_where_the_pods_go_and_when_none_is_left(
 ) -> None:
     text = said(f"plan --all --pool api --for {span}", ANY_POOL, own, NEW, SPOT, *NODES)
     assert "(by weight: spot, new)" in text
-    assert ("is empty after the drain on Mon 2026-11-02" in text) is is_emptied
+    assert ("is empty after the drain on Tue 2026-11-03" in text) is is_emptied
+
+
+def test_suggest_leaves_the_lifetime_of_a_retired_nodepool_alone() -> None:
+    lines = run("suggest", RETIRED, NEW, *NODES).stderr.splitlines()
+    (command,) = (line for line in lines if '"expireAfter"' in line)
+    assert "patch nodepool new --type" in command
+    assert not any("MaxAgeWithoutReserve" in line for line in lines)
