@@ -16,6 +16,7 @@ from tests.forecast.dumps import (
     NOW,
     Object,
     at,
+    budget,
     node,
     ours,
     planned,
@@ -100,7 +101,7 @@ def test_limits_block_unless_another_nodepool_has_room(
     assert ("shows them as nodes of api" in said("plan --all", *world)) is has_room
     requested = merged(own, {"metadata": {"annotations": ours(due_before=at("0s"))}})
     answer = said("plan --by 24h", ANY_POOL, requested, *NODES, *others)
-    assert answer.startswith("Yes" if has_room else "No")
+    assert answer.startswith("Yes: both nodes" if has_room else "No")
 
 
 def test_pods_that_no_other_nodepool_suits_keep_their_nodes() -> None:
@@ -191,3 +192,61 @@ def test_a_retired_nodepool_does_not_pass_on_its_image(own: Object, *, warns: bo
     old["items"][0]["status"]["imageID"] = "ami-1"
     text = said("plan --rotate-image ami-1 --by 24h", ANY_POOL, own, NEW, old)
     assert ("will probably get the same image" in text) is warns
+
+
+@pytest.mark.parametrize("rules", [ANY_POOL, policy()])
+def test_the_advice_for_one_node_keeps_a_limit_of_zero(rules: Object) -> None:
+    text = said("plan --node api-0", rules, RETIRED, TAINTED, *NODES)
+    assert "surge.successorNodePools" in text
+    assert "Raise spec.limits" not in text
+
+
+def pinned_to(name: str) -> list[Object]:
+    selector = {"karpenter.sh/nodepool": name}
+    return [*nodes(2, "60h"), *(pod("web", on, nodeSelector=selector) for on in ("api-0", "api-1"))]
+
+
+@pytest.mark.parametrize("rules", [[ANY_POOL], [policy()], []])
+@pytest.mark.parametrize(
+    ("others", "requirement"),
+    [([NEW, *pinned_to("api")], "karpenter.sh/nodepool=api"), ([TAINTED, *NODES], "taint gpu")],
+)
+def test_pods_that_only_a_retired_nodepool_can_run_do_not_come_back(
+    rules: list[Object], others: list[Object], requirement: str
+) -> None:
+    world = *rules, RETIRED, *others
+    assert [each["end"] for each in planned(*world)["outages"]] == [None]
+    for command in ("plan", "plan --workload shop/web-5d8", "plan -n shop", "suggest"):
+        text = said(command, *world)
+        assert "does not come back" in text
+        assert requirement in text
+        assert "leave that to Karpenter" not in text
+
+
+def test_karpenter_moves_evicted_pods_to_a_nodepool_that_the_policy_does_not_select() -> None:
+    assert "does not come back" not in said("plan --all", policy(), RETIRED, NEW, *NODES)
+
+
+def test_a_pod_that_does_not_come_back_keeps_its_pdb_closed() -> None:
+    text = said("plan -n shop", ANY_POOL, RETIRED, NEW, *pinned_to("api"), budget("web", 1))
+    assert "PodDisruptionBudget web blocks" in text
+    assert "Change the PDB" not in text
+
+
+@pytest.mark.parametrize(
+    ("own", "span", "is_emptied"),
+    [(RETIRED, "30d", True), (RETIRED, "1h", False), (FULL, "30d", False)],
+)
+def test_the_plan_says_where_the_pods_go_and_when_none_is_left(
+    own: Object, span: str, *, is_emptied: bool
+) -> None:
+    text = said(f"plan --all --pool api --for {span}", ANY_POOL, own, NEW, SPOT, *NODES)
+    assert "(by weight: spot, new)" in text
+    assert ("is empty after the drain on Tue 2026-11-03" in text) is is_emptied
+
+
+def test_suggest_leaves_the_lifetime_of_a_retired_nodepool_alone() -> None:
+    lines = run("suggest", RETIRED, NEW, *NODES).stderr.splitlines()
+    (command,) = (line for line in lines if '"expireAfter"' in line)
+    assert "patch nodepool new --type" in command
+    assert not any("MaxAgeWithoutReserve" in line for line in lines)
