@@ -30,6 +30,7 @@ from tests.scenarios.manifests import NAMESPACE
 from tests.scenarios.wishes import ZONE, rule
 from tests.shipped.shell import blocks
 
+CAPACITY_TYPE = "karpenter.sh/capacity-type"
 TWO_CPUS = rule("karpenter.k8s.aws/instance-cpu", "In", "2")
 OVER_HALF_A_NODE = "1200m"
 """With ``TWO_CPUS``, each Pod with this request needs its own node."""
@@ -217,6 +218,31 @@ def zone_spread(night: AwsNight) -> None:
     assert {instance.offering.zone for instance in night.launched()} == set(night.network.zones)
 
 
+def weighted_pools(night: AwsNight) -> None:
+    """The successor of an on-demand node is in the spot NodePool, which has the higher weight."""
+    night.add_node_class()
+    night.add_pool(rule(CAPACITY_TYPE, "In", "on-demand"), suffix="-fallback")
+    night.run(night.app("web", "500m", replicas=2))
+    night.add_pool(rule(CAPACITY_TYPE, "In", SPOT), suffix="-spot", weight=10)
+    night.govern(surge={"successorNodePools": {"matchLabels": {"pool": night.name}}})
+    night.pin(NEW_RELEASE)
+    _each_node_is_rotated_at_the_first_attempt(night)
+    assert [instance.offering.capacity_type for instance in night.launched()] == [SPOT]
+
+
+def retired_pool(night: AwsNight) -> None:
+    """The Pods of a NodePool with a limit of 0 move to the one that replaces it, which has no nodes yet."""
+    night.add_node_class()
+    night.add_pool(TWO_CPUS, suffix="-old")
+    night.run(night.app("web", OVER_HALF_A_NODE, replicas=2))
+    night.add_pool(TWO_CPUS, suffix="-new")
+    night.api.patch("NodePool", f"{night.name}-old", {"spec": {"limits": {"cpu": "0"}}})
+    night.govern(surge={"successorNodePools": {"matchLabels": {"pool": night.name}}})
+    night.pin(NEW_RELEASE)
+    _each_node_is_rotated_at_the_first_attempt(night)
+    assert {instance.tags[POOL_LABEL] for instance in night.running()} == {f"{night.name}-new"}
+
+
 def _each_node_is_rotated_at_the_first_attempt(night: AwsNight) -> None:
     night.await_rotation()
     nodes = len(night.old_instances)
@@ -233,6 +259,8 @@ SCENARIOS: dict[str, Callable[[AwsNight], None]] = {
     "volume-with-zone-label": partial(zonal_volume, zone_label=ZONE),
     "volume-with-ebs-label": partial(zonal_volume, zone_label=EBS_ZONE),
     "zone-spread": zone_spread,
+    "weighted": weighted_pools,
+    "retired": retired_pool,
 }
 """The scenarios by the name of their NodePool. No name may be the beginning of another."""
 
