@@ -11,6 +11,7 @@ from queue import Queue
 from tests.aws.mock.catalogue import Offering
 from tests.aws.mock.images import Image
 from tests.aws.mock.zones import SHARED_NETWORK, Network, private_network
+from tests.e2e.api import Object
 
 SECURITY_GROUP = "sg-0123456789abcdef0"
 
@@ -47,6 +48,7 @@ class Cloud:
         self._unused_networks = [private_network(number) for number in range(private_networks)]
         self.networks = (SHARED_NETWORK, *self._unused_networks)
         self.user_data_by_template: dict[str, str] = {}
+        self.fleets_by_token: dict[str, Object] = {}
         self.interruptions: Queue[Instance] = Queue()
         self.refused: set[Offering] = set()
         """The offerings for which a fleet has reported a lack of capacity."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import threading
 from dataclasses import dataclass
 
 from tests.aws.mock.catalogue import INSTANCE_TYPES, Offering
@@ -13,6 +14,7 @@ from tests.aws.mock.zones import subnet_id
 from tests.e2e.api import Object
 
 _NO_TEMPLATE = "InvalidLaunchTemplateName.NotFoundException"
+_ONE_FLEET_AT_A_TIME = threading.Lock()
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +43,15 @@ def _template(name: str) -> Object:
 
 
 def create_fleet(cloud: Cloud, request: Object) -> Object:
+    """Create the fleet only once for each client token, as EC2 does, because the SDK retries calls."""
+    token = request["ClientToken"]
+    with _ONE_FLEET_AT_A_TIME:
+        if token not in cloud.fleets_by_token:
+            cloud.fleets_by_token[token] = _new_fleet(cloud, request)
+        return cloud.fleets_by_token[token]
+
+
+def _new_fleet(cloud: Cloud, request: Object) -> Object:
     """Launch the cheapest override that has capacity, and report an error for each one that has none."""
     available = []
     errors = []
