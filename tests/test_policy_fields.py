@@ -37,7 +37,7 @@ BASE_VALUES: Final = {
     "maintenanceWindows[].timezone": "UTC",
     "maintenanceWindows[].end": "04:00",
     "exclusions[].end": "2027-01-04T00:00:00Z",
-    "strategy": "Surge",
+    "strategy": "MoveFirst",
     "ageThreshold": "calendar",
     "drift.deadline": "13m",
 }
@@ -97,6 +97,16 @@ def base() -> Json:
     return spec
 
 
+def base_for(path: str) -> Json:
+    """Return a copy of the base, without the field that other values of ``path`` would exclude."""
+    spec = copy.deepcopy(base())
+    if path == "ageThreshold":
+        del spec["maxAge"]
+    if path == "strategy":
+        del spec["surge"]["successorNodePools"]
+    return spec
+
+
 def parsed(spec: Json) -> object:
     return parse_policy({"metadata": {"name": "api"}, "spec": spec})
 
@@ -107,10 +117,7 @@ def variants(path: str) -> list[tuple[object, Policy]]:
     assert isinstance(parsed(base()), Policy), parsed(base())
     found: list[tuple[object, Policy]] = []
     for value in values_of(FIELDS[path]):
-        spec = copy.deepcopy(base())
-        # A fixed threshold excludes that field.
-        if path == "ageThreshold":
-            del spec["maxAge"]
+        spec = base_for(path)
         put(spec, path, value)
         if isinstance(policy := parsed(spec), Policy):
             found.append((value, policy))
@@ -191,7 +198,7 @@ def test_the_table_of_defaults_has_the_same_fields() -> None:
     ("path", "default"), re.findall(r"(?m)^\| `([\w.]+)` \| `(\S+)` \| \[", PAGE)
 )
 def test_the_documented_default_equals_leaving_the_field_out(path: str, default: str) -> None:
-    stated, omitted = copy.deepcopy(base()), copy.deepcopy(base())
+    stated, omitted = base_for(path), base_for(path)
     put(stated, path, yaml.safe_load(default))
     put(omitted, path, None)
     assert isinstance(parsed(stated), Policy)

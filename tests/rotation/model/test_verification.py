@@ -27,7 +27,7 @@ SOAKING = (
     '"startups":[["Deployment shop/web",600]],"stalled":"Deployment shop/web","versions":"0a1b2c"}'
 )
 VERIFIED = f'{START}{NODES}{COMPLETED}"drifted":true,"outdated":true}}'
-EXCUSED = f'{START}"unsteady":["0a1b2c"],"slow_anywhere":["3d4e5f"]}}'
+EXCUSED = f'{START}"unsteady":["0a1b2c"],"slow_anywhere":["3d4e5f"],"pool":"spot"}}'
 VERIFIED_CANARY = f'{START}{NODES}{COMPLETED}"drifted":true,"proven":false,"outdated":true}}'
 
 
