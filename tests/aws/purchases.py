@@ -30,11 +30,16 @@ class Situation:
     """The request of a Pod that has left, and for which Karpenter chose a larger node."""
     requirements: tuple[Object, ...] = ()
     """Further requirements of the NodePool."""
+    spreads_by_host: bool = False
+    """Whether the Pods have a topology spread by hostname, which still lets them share a node."""
 
 
 SITUATIONS = {
     "type-lacks-spot": Situation(12, "50m", shortage=old_type_lacks_spot),
     "zone-lacks-spot": Situation(4, "500m", "512Mi", shortage=old_zone_lacks_spot),
+    "spread-and-no-spot": Situation(
+        4, "500m", "512Mi", shortage=old_zone_lacks_spot, spreads_by_host=True
+    ),
     "few-pod-slots": Situation(6, "100m"),
     "thirty-tiny-pods": Situation(30, "10m", "32Mi"),
     "fifty-tiny-pods": Situation(50, "10m", "32Mi"),

@@ -36,6 +36,14 @@ def _create_old_node(run: Run) -> None:
         night.app("a", situation.cpu, half, situation.memory),
         night.app("b", situation.cpu, situation.pods - half, situation.memory),
     )
+    for app in apps if situation.spreads_by_host else ():
+        spread = {
+            "topologyKey": "kubernetes.io/hostname",
+            "maxSkew": situation.pods,
+            "whenUnsatisfiable": "DoNotSchedule",
+            "labelSelector": app["spec"]["selector"],
+        }
+        app["spec"]["template"]["spec"]["topologySpreadConstraints"] = [spread]
     departing = []
     if situation.departed_cpu is not None:
         departing.append(night.app("departing", situation.departed_cpu))

@@ -22,7 +22,11 @@ def zone_conflict(
     if not moving_pods or zone == old.labels.get(names.ZONE_LABEL):
         return None
     for other in _possible_neighbours(reader, moving_pods):
-        for term in other.anti_affinity if other.node_name not in {"", old.name} else ():
+        if other.node_name in {"", old.name}:
+            continue
+        # The node_fit module checks the terms by hostname. Here, the placeholder Pod's copies would count,
+        # and the Node of every replica would be read.
+        for term in (t for t in other.anti_affinity if t.topology_key != names.HOSTNAME_LABEL):
             pod = next((p for p in moving_pods if term_matches_pod(term, p, doubt=True)), None)
             node = None if pod is None else reader.node(other.node_name)
             domain = None if node is None else node.labels.get(term.topology_key)
