@@ -187,7 +187,7 @@ soak-safety: twin ## the same as `make twin`
 web: $(VENV)/.wheel ## test the plan's web page in a browser (needs Chromium on PATH, or CHROMIUM=file)
 	$(RUN) pytest tests/web $(ARGS)
 
-reasons: $(VENV)/.pins ## regenerate the reference in docs/reasons.md from the table of reasons
+reasons: $(VENV)/.pins ## regenerate the reference in docs/reference/reasons.md from the table of reasons
 	PYTHONPATH=. $(RUN) tests.docs.reasons_page
 
 schema: $(VENV)/.pins ## regenerate the JSON schema for editors in schemas/ from the RotationPolicy CRD
@@ -205,7 +205,7 @@ cli: ## install only the noderotation command, as build/cli/bin/noderotation
 	mkdir build/cli/bin
 	ln -s ../venv/bin/noderotation ../venv/bin/kubectl-noderotation build/cli/bin
 
-image: ## build the image and its SBOM (docs/image.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
+image: ## build the image and its SBOM (docs/guides/image.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
 	release/image build $(ARGS)
 
 push: ## push the image that `make image` built to the repository IMAGE

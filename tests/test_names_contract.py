@@ -61,12 +61,12 @@ VALUES = {
     "returned_at": {"api"},
 }
 """The values that a query may match for each label."""
-REASONS_PAGE = (ROOT / "docs" / "reasons.md").read_text()
+REASONS_PAGE = (ROOT / "docs" / "reference/reasons.md").read_text()
 QUERIES = [*queries_of_rules(), *queries_of_the_dashboard()]
 
 
 def rows(heading: str) -> list[list[str]]:
-    """Return the table rows in one section of docs/observability.md, as cells without backticks."""
+    """Return the table rows in one section of docs/reference/observability.md, as cells without backticks."""
     text = OBSERVABILITY.replace("`", "").split(f"\n## {heading}\n")[1].split("\n## ")[0]
     lines = [line for line in text.splitlines() if line.startswith("| ")]
     return [[cell.strip() for cell in line[1:-1].split("|")] for line in lines]

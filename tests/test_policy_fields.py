@@ -46,7 +46,7 @@ METADATA: Final = {"name", "uid", "generation", "created"}
 """The attributes of a Policy that do not come from its spec."""
 OF_A_SELECTOR: Final = re.compile(r"\.(matchLabels|matchExpressions\[\]\.(key|operator|values))$")
 """The standard fields of a Kubernetes label selector, which the docs do not repeat."""
-PAGE: Final = PAGES[Path("docs/policy.md")]
+PAGE: Final = PAGES[Path("docs/reference/policy.md")]
 
 
 def leaves(part: Json, path: str = "") -> Iterator[tuple[str, Json]]:

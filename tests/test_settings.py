@@ -1,4 +1,4 @@
-"""The settings: defaults, grammar, and the table of them in docs/commands.md."""
+"""The settings: defaults, grammar, and the table of them in docs/reference/commands.md."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from hooks.settings import (
     read_settings,
 )
 
-PAGE = Path(__file__).parents[1] / "docs" / "commands.md"
+PAGE = Path(__file__).parents[1] / "docs" / "reference/commands.md"
 TOKEN = {"NODEROTATION_TOKEN_FILE": "/run/token"}
 DEFAULTS = Settings(
     token_file=Path("/run/token"),

@@ -24,7 +24,7 @@ commonLabels: {}
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
 
-# The durable history of rotations and nodes (docs/records.md).
+# The durable history of rotations and nodes (docs/reference/records.md).
 history:
   # If false, the hook server writes no RotationRecords. Existing records are kept.
   enabled: true
@@ -38,10 +38,10 @@ policies: {}
 
 moveFirst:
   # If true, the hook server may evict Pods, which a RotationPolicy with `strategy: MoveFirst` needs
-  # (docs/security.md). The chart also grants this permission if one of the `policies` above has that strategy.
+  # (docs/reference/security.md). The chart also grants this permission if one of the `policies` above has that strategy.
   enabled: false
 
-# The Prometheus that runs the queries of a RotationPolicy's safety.holdWhile (docs/on-call.md). If it needs
+# The Prometheus that runs the queries of a RotationPolicy's safety.holdWhile (docs/guides/on-call.md). If it needs
 # credentials, put them into the Secret noderotation-prometheus.
 prometheus:
   # The address, for example http://prometheus-operated.monitoring.svc:9090.
@@ -52,7 +52,7 @@ prometheus:
 
 notifications:
   # If true, the hook server sends messages to the Apprise URLs in the key `urls` of the Secret
-  # noderotation-notifications, which you create (docs/on-call.md).
+  # noderotation-notifications, which you create (docs/guides/on-call.md).
   enabled: false
   # The name of the cluster in each message. It is required.
   clusterName: ""
@@ -74,7 +74,7 @@ metacontroller:
   # hooks.
   namespace: metacontroller
   # Set this to false if Metacontroller has no permission to read Secrets. Metacontroller must then get the
-  # token as docs/security.md describes.
+  # token as docs/reference/security.md describes.
   readsSecrets: true
 
 # The replicas and resources of the hook server, which performs the rotations.
@@ -105,7 +105,7 @@ networkPolicy:
   # If false, the chart creates no NetworkPolicies, so that you can provide your own.
   enabled: true
 
-# The graceful drain starts a replacement Pod before the only Pod of a Deployment is evicted (docs/drain.md).
+# The graceful drain starts a replacement Pod before the only Pod of a Deployment is evicted (docs/guides/drain.md).
 drain:
   enabled: false
   # The source of the webhook's TLS certificate, which is stored in the Secret noderotation-eviction-tls:
@@ -138,7 +138,7 @@ drain:
   # Additional annotations for the ValidatingWebhookConfiguration. They override the chart's own annotations.
   webhookAnnotations: {}
   # If true, the webhook's Pods use the network of their nodes. Use this if the API server cannot reach Pod
-  # addresses, as on EKS with an overlay network. The namespace must then allow privileged Pods (docs/helm.md).
+  # addresses, as on EKS with an overlay network. The namespace must then allow privileged Pods (docs/guides/helm.md).
   hostNetwork: false
   # The ports that the webhook uses on its nodes if hostNetwork is true. The ports must be free on those nodes.
   hostPorts:

@@ -1,7 +1,7 @@
 """Simulate Karpenter's own replacement of Drifted nodes, both alone and beside the rotations.
 
-``docs/karpenter.md`` lists the rules. The caller simulates the expiries and rotations, and reports each of
-them here, because their drains use up the NodePool's disruption budgets too.
+``docs/guides/karpenter.md`` lists the rules. The caller simulates the expiries and rotations, and reports
+each of them here, because their drains use up the NodePool's disruption budgets too.
 """
 
 from __future__ import annotations

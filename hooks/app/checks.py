@@ -77,7 +77,7 @@ def presented_token(header: Callable[[str], bytes]) -> bytes | None:
     if scheme.lower() == b"bearer":
         return bearer.strip()
     # A Metacontroller without access to Secrets can send the token only as the password of its HTTP
-    # proxy (docs/security.md).
+    # proxy (docs/reference/security.md).
     scheme, _, encoded = header("proxy-authorization").partition(b" ")
     try:
         credentials = base64.b64decode(encoded.strip(), validate=True)

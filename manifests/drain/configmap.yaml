@@ -1,6 +1,6 @@
 # The settings of the graceful drain. The eviction webhook and the hook server must use the same values, so
 # that both give up on a rollout at the same time. Both servers read this ConfigMap only at startup, so
-# restart both after a change (docs/drain.md#settings).
+# restart both after a change (docs/guides/drain.md#settings).
 apiVersion: v1
 kind: ConfigMap
 metadata:

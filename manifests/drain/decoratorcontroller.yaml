@@ -1,6 +1,6 @@
 # This controller restarts a Deployment when the eviction webhook asks for a rollout, and follows the rollout
 # until it ends. The Secret with the hook token must exist before you create this object. After you change the
-# token, recreate this object (docs/upgrade.md).
+# token, recreate this object (docs/guides/upgrade.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: DecoratorController
 metadata:

@@ -179,7 +179,7 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: 16Mi
-        # You create the next two Secrets only if you use holds or notifications (docs/on-call.md).
+        # You create the next two Secrets only if you use holds or notifications (docs/guides/on-call.md).
         - name: prometheus
           secret:
             secretName: noderotation-prometheus

@@ -1,6 +1,6 @@
 # This controller rotates the nodes of NodePools. Metacontroller reads the hook token only when this object is
 # created or its spec changes, so the token's Secret must exist first. After you change the token, recreate
-# this object (docs/upgrade.md).
+# this object (docs/guides/upgrade.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: DecoratorController
 metadata:

@@ -1,6 +1,6 @@
 # This controller updates the status of RotationPolicies. The status is only informational, and no rotation
 # depends on it. The Secret with the hook token must exist before you create this object. After you change the
-# token, recreate this object (docs/upgrade.md).
+# token, recreate this object (docs/guides/upgrade.md).
 apiVersion: metacontroller.k8s.io/v1alpha1
 kind: CompositeController
 metadata:

@@ -48,7 +48,7 @@ _CAUSES: Final = (
 )
 _UNAUTHORIZED_FIX: Final = (
     "Metacontroller sends a different token than the hook server expects. Replace the token as "
-    "docs/upgrade.md describes."
+    "docs/guides/upgrade.md describes."
 )
 
 Counts: TypeAlias = Counter[tuple[str, bool, str]]
@@ -221,7 +221,7 @@ def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
     if reached:
         fix = "Other calls succeed now. If the Event repeats, fix the cause that it names."
         return warning(message, fix, text)
-    fix = "Fix the cause that the Event names. docs/install.md lists the common causes."
+    fix = "Fix the cause that the Event names. docs/guides/kustomize.md lists the common causes."
     return failed(message, _UNAUTHORIZED_FIX if re.search(r"\b401\b", text) else fix, text)
 
 

@@ -87,7 +87,7 @@ def _review(
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
     if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
-        fix += " docs/security.md describes how to run Metacontroller without access to Secrets."
+        fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:
         return warning(f"{message} Most rotations work without these permissions.", fix, refusal)
     return failed(message, fix, refusal)

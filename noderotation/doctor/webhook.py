@@ -84,7 +84,8 @@ def _unanswered(installation: Installation, webhook: Json, *, timed_out: bool) -
     if not webhook["clientConfig"].get("caBundle"):
         return failed(
             f"{message} The webhook has no caBundle, so the API server cannot trust its certificate.",
-            "Set the caBundle as docs/install.md describes, or check that cert-manager's cainjector runs.",
+            "Set the caBundle as docs/guides/kustomize.md describes,"
+            " or check that cert-manager's cainjector runs.",
         )
     refusal = _connection_error(installation)
     if timed_out:

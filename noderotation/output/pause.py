@@ -90,7 +90,7 @@ def effect_blocks(
         pools = _pools([each.pool.name for each in changes if each.disruptions])
         yield (
             f"{unpaused} It can also replace nodes for {' or '.join(reasons)} in {pools}."
-            " To stop those replacements, see docs/operations.md."
+            " To stop those replacements, see docs/operate.md."
         )
     else:
         yield f"{unpaused} Your NodePool settings already block drift, and consolidation of non-empty nodes."

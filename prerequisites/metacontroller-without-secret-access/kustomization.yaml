@@ -1,4 +1,4 @@
-# Installs a Metacontroller that cannot read Secrets, and that can serve only noderotation (docs/security.md).
+# Installs a Metacontroller that cannot read Secrets, and that can serve only noderotation (docs/reference/security.md).
 # Metacontroller treats the hook server as its HTTP proxy, and sends the token as the proxy password. The
 # kubelet reads the token from a copy of the Secret in Metacontroller's namespace.
 apiVersion: kustomize.config.k8s.io/v1beta1

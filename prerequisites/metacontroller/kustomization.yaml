@@ -1,6 +1,6 @@
 # This kustomization installs Metacontroller in a cluster that does not run it yet. It uses the upstream
 # manifests, but replaces their unrestricted ClusterRole with the minimum permissions that noderotation needs.
-# Create the namespace node-rotation-system first (docs/getting-started.md).
+# Create the namespace node-rotation-system first (docs/install.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -33,7 +33,7 @@ patches:
         path: /spec/template/spec/containers/0/args/-
         value: --client-go-burst=200
   # Without requests and a priority, the kubelet evicts Metacontroller first, and all rotations wait. The memory
-  # grows with the number of Pods in the cluster, so there is no limit. docs/measurements.md has the figures.
+  # grows with the number of Pods in the cluster, so there is no limit. docs/reference/measurements.md has the figures.
   - patch: |-
       apiVersion: apps/v1
       kind: StatefulSet

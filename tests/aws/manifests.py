@@ -12,7 +12,7 @@ from tests.scenarios.recommended import recommended_policy
 from tests.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC
 
-GUIDE = "docs/eks.md"
+GUIDE = "docs/guides/eks.md"
 DAEMON_REQUESTS = {
     "aws-node": {"cpu": "50m"},
     "kube-proxy": {"cpu": "100m"},

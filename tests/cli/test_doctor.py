@@ -244,7 +244,7 @@ def test_metacontroller_needs_secrets_only_if_a_controller_refers_to_one(
 
     metacontroller(cluster, ":v4.17.2")
     cluster["/apis/authorization.k8s.io/v1/subjectaccessreviews"] = review
-    assert "docs/security.md" in result(run, "metacontroller-permissions")["fix"]
+    assert "docs/reference/security.md" in result(run, "metacontroller-permissions")["fix"]
     for controller in (DECORATOR, COMPOSITE):
         for hook in cluster[controller]["spec"]["hooks"].values():
             del hook["webhook"]["authorization"]

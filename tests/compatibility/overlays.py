@@ -26,7 +26,7 @@ def _objects_of(folder: Path) -> list[Json]:
 
 def documented() -> list[str]:
     """Every overlay beside the manifests that the documentation shows."""
-    pages = [page.read_text(encoding="utf-8") for page in sorted((ROOT / "docs").glob("*.md"))]
+    pages = [page.read_text(encoding="utf-8") for page in sorted((ROOT / "docs").rglob("*.md"))]
     blocks = (
         textwrap.dedent(block.split("```")[0])
         for page in pages

@@ -1,4 +1,4 @@
-"""Reads docs/reasons.md, and generates the rows that follow from the table of reasons (``make reasons``).
+"""Reads docs/reference/reasons.md, and generates the rows from the table of reasons (``make reasons``).
 
 The manual can say more than the commands do. The generator keeps what follows ``<br>`` in a reason's row.
 """
@@ -14,7 +14,7 @@ from hooks.rotation.model.reason_traits import On, Topic
 from hooks.rotation.model.reasons import Reason
 from tests.docs.pages import ROOT, section
 
-PATH = ROOT / "docs" / "reasons.md"
+PATH = ROOT / "docs" / "reference/reasons.md"
 REASONS = PATH.read_text(encoding="utf-8")
 _KINDS = {
     names.NODEPOOL_KIND: On.POOL | On.BLOCKED_POOL,
@@ -23,7 +23,7 @@ _KINDS = {
 
 
 def subsection(heading: str) -> str:
-    """Return the text below a third-level heading of docs/reasons.md."""
+    """Return the text below a third-level heading of docs/reference/reasons.md."""
     return REASONS.split(f"\n### {heading}\n")[1].split("\n##", maxsplit=1)[0]
 
 

@@ -8,7 +8,7 @@ from hooks import names
 from tests.docs.pages import ROOT
 from tests.manifest_files import SYSTEM, the
 
-DRAIN = (ROOT / "docs" / "drain.md").read_text()
+DRAIN = (ROOT / "docs" / "guides/drain.md").read_text()
 
 
 def test_the_guide_lists_every_annotation() -> None:

@@ -11,7 +11,7 @@ from noderotation.commands.main import group
 from noderotation.output.history.history_data import RECORD_COLUMNS
 from tests.docs.pages import ROOT
 
-PAGE = (ROOT / "docs" / "history.md").read_text()
+PAGE = (ROOT / "docs" / "guides/history.md").read_text()
 
 
 def printed(words: str) -> str:

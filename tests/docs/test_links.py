@@ -35,13 +35,12 @@ def test_the_files_that_a_page_names_are_there(page: Path) -> None:
         assert (ROOT / name).exists(), name
 
 
-def test_the_readme_and_the_index_link_every_page_for_users() -> None:
-    pages = {page.name for page in PAGES if page.parent == Path("docs")}
-    assert set(re.findall(r"\]\(docs/([\w-]+\.md)", PAGES[Path("README.md")])) == pages
+def test_the_index_links_every_page_for_users() -> None:
+    folders = (Path("docs"), Path("docs/guides"), Path("docs/reference"))
+    pages = {str(page.relative_to("docs")) for page in PAGES if page.parent in folders}
     index = PAGES[Path("docs/README.md")]
-    assert set(re.findall(r"^\| \[.*?\]\(([\w-]+\.md)", index, re.MULTILINE)) == pages - {
-        "README.md"
-    }
+    linked = set(re.findall(r"^\| \[.*?\]\(([\w/-]+\.md)", index, re.MULTILINE))
+    assert linked == pages - {"README.md"}
 
 
 def test_no_page_tells_of_how_it_came_about() -> None:

@@ -17,7 +17,7 @@ from tests.docs.pages import ROOT
 from tests.forecast.dumps import EXAMPLE, dump, pool
 from tests.forecast.served import invoke_on, serving
 
-PAGE = (ROOT / "docs" / "operations.md").read_text()
+PAGE = (ROOT / "docs" / "operate.md").read_text()
 PAUSE, CANCEL, PLAN, _ = re.findall(r"```sh\nnoderotation (.*)\n```", PAGE)
 CLUSTER = Source((str(EXAMPLE),))
 

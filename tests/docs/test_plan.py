@@ -17,7 +17,7 @@ def test_every_line_of_example_output_is_printed() -> None:
     printed = {
         line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()
     }
-    blocks = (ROOT / "docs" / "plan.md").read_text().split("```")[1::2]
+    blocks = (ROOT / "docs" / "guides/plan.md").read_text().split("```")[1::2]
     shown = [line for block in blocks if block.startswith("\n") for line in block.splitlines()]
     assert len(shown) > 20
     assert [line for line in shown if line not in printed] == []
@@ -27,7 +27,7 @@ def test_each_example_answer_is_printed_by_the_command_above_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    page = (ROOT / "docs" / "questions.md").read_text()
+    page = (ROOT / "docs" / "guides/questions.md").read_text()
     examples = re.findall(r"```sh\nnoderotation (.*)\n```\n\n```\n((?:.*\n)+?)```", page)
     assert len(examples) == 6
     for command, shown in examples:

@@ -28,7 +28,7 @@ def fields(part: dict[str, Any], where: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def test_the_page_about_policies_tells_every_field_and_its_default() -> None:
-    text = section((ROOT / "docs" / "policy.md").read_text(), "Defaults")
+    text = section((ROOT / "docs" / "reference/policy.md").read_text(), "Defaults")
     stated = re.findall(r"^\| `([\w.]+)` \| (.*?) \| ", text, re.MULTILINE)
     known = dict(fields(schema()["properties"]["spec"]))
     assert {name for name, _ in stated} == known.keys()
@@ -40,7 +40,7 @@ def test_the_page_about_policies_tells_every_field_and_its_default() -> None:
 
 
 def test_the_page_about_the_status_tells_every_field_reason_and_phase() -> None:
-    text = (ROOT / "docs" / "policy-status.md").read_text()
+    text = (ROOT / "docs" / "reference/policy-status.md").read_text()
     told = set(re.findall(r"`(?:\.status\.)?([A-Za-z.\[\]]+)`", text))
     status = schema()["properties"]["status"]["properties"]
     fields = {*status, *(f"pools[].{name}" for name in status["pools"]["items"]["properties"])}
@@ -54,7 +54,8 @@ def test_the_page_about_the_status_tells_every_field_reason_and_phase() -> None:
 
 def test_the_page_about_the_status_gives_the_source_of_every_column() -> None:
     text = section(
-        (ROOT / "docs" / "policy-status.md").read_text(), "Columns of `kubectl get rotpol`"
+        (ROOT / "docs" / "reference/policy-status.md").read_text(),
+        "Columns of `kubectl get rotpol`",
     )
     (version,) = crd()["spec"]["versions"]
     columns = {column["name"]: column["jsonPath"] for column in version["additionalPrinterColumns"]}
@@ -65,7 +66,7 @@ def test_the_page_about_the_status_gives_the_source_of_every_column() -> None:
 
 
 def test_the_examples_on_the_page_about_policies_are_valid() -> None:
-    text = (ROOT / "docs" / "policy.md").read_text()
+    text = (ROOT / "docs" / "reference/policy.md").read_text()
     example, *parts = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", text, re.DOTALL))
     for part in (example, *parts):
         if "template" not in part["spec"]:  # One block is a part of a NodePool.

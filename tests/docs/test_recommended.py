@@ -21,7 +21,7 @@ from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 from tests.twin.clusters import DAY, Group, go
 from tests.twin.drawing import draw_cluster, group_of
 
-START = "docs/getting-started.md"
+START = "docs/install.md"
 VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
 
 
@@ -63,18 +63,18 @@ def test_get_started_has_the_max_age_and_the_reserve_of_suggest() -> None:
 
 
 def test_the_production_guide_ends_with_it() -> None:
-    assert values_in("".join(blocks("docs/day-one.md", "sh"))) == VALUES
+    assert values_in("".join(blocks("docs/guides/day-one.md", "sh"))) == VALUES
 
 
-@pytest.mark.parametrize("page", ["eks.md", "aks.md"])
+@pytest.mark.parametrize("page", ["guides/eks.md", "guides/aks.md"])
 def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) -> None:
     text = (ROOT / "docs" / page).read_text()
-    assert "(getting-started.md#the-recommended-set-up)" in text
+    assert "(../install.md#the-recommended-set-up)" in text
     assert "kind: RotationPolicy" not in text
 
 
 def test_the_helm_and_gitops_examples_have_it() -> None:
-    (values,) = map(yaml.safe_load, blocks("docs/helm.md", "yaml", "Values"))
+    (values,) = map(yaml.safe_load, blocks("docs/guides/helm.md", "yaml", "Values"))
     assert [settings_of(spec) for spec in values["policies"].values()] == [RECOMMENDED_SPEC]
     assert values["drain"].items() >= {"enabled": True, "protectLastReplica": True}.items()
 
@@ -108,5 +108,5 @@ def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     assert cluster.reserve == 7 * DAY
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
     assert cluster.pauses_consolidation
-    measurements = (ROOT / "docs" / "measurements.md").read_text()
-    assert "getting-started.md#the-recommended-set-up" in measurements
+    measurements = (ROOT / "docs" / "reference/measurements.md").read_text()
+    assert "install.md#the-recommended-set-up" in measurements

@@ -80,7 +80,7 @@ def test_the_page_says_that_events_expire() -> None:
 
 
 def test_the_guide_to_the_graceful_drain_names_the_cases_that_it_cannot_protect() -> None:
-    text = " ".join((ROOT / "docs" / "drain.md").read_text().split())
+    text = " ".join((ROOT / "docs" / "guides/drain.md").read_text().split())
     assert "the replacement Pod may be scheduled on the node that is being drained" in text
     assert "Pods on a spot node that is being interrupted" in text
 
@@ -134,7 +134,7 @@ def test_every_reason_in_the_log_lines_about_rollouts_is_listed() -> None:
 
 
 def test_the_docs_tell_every_log_line_of_the_drain_and_its_level() -> None:
-    text = (ROOT / "docs" / "observability.md").read_text()
+    text = (ROOT / "docs" / "reference/observability.md").read_text()
     lines = text.split("\n## Log lines of the graceful drain\n")[1].split("\n## ")[0]
     found = re.findall(r"^\| `([a-z ]+)` \| (.*?) \|", lines, re.MULTILINE)
     told = {event: set(re.findall("info|warning", levels)) for event, levels in found}

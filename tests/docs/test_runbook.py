@@ -11,7 +11,7 @@ from tests.docs.pages import PAGES, section
 from tests.monitoring_files import ALERTS, DASHBOARD
 
 RUNBOOK = PAGES[Path("docs/runbook.md")]
-GUIDE = PAGES[Path("docs/monitoring.md")]
+GUIDE = PAGES[Path("docs/guides/monitoring.md")]
 
 
 @pytest.mark.parametrize(
@@ -38,7 +38,7 @@ def test_the_runbook_lists_events_in_chronological_order() -> None:
 def test_the_guide_lists_every_alert_with_its_severity_and_its_runbook_section() -> None:
     rows = re.findall(r"^\| \[(\w+)\]\((.*?)\) \| (\w+) \|", section(GUIDE, "Alerts"), re.MULTILINE)
     assert rows == [
-        (name, f"runbook.md#{name.lower()}", rule["labels"]["severity"])
+        (name, f"../runbook.md#{name.lower()}", rule["labels"]["severity"])
         for name, rule in ALERTS.items()
     ]
 

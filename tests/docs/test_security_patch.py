@@ -18,7 +18,7 @@ from tests.forecast.served import serving
 def test_the_commands_of_the_guide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
     monkeypatch.setenv("COLUMNS", "80")
-    page = Path("docs/security-patch.md").read_text()
+    page = Path("docs/guides/security-patch.md").read_text()
     with serving(yaml.safe_load_all(Path("examples/patch/cluster.yaml").read_text())) as server:
         flags = ["--kubeconfig", kubeconfig(tmp_path, server.url, {})]
         commands = re.findall(r"^noderotation (.*)", page, re.MULTILINE)

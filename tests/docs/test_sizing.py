@@ -9,7 +9,7 @@ from click.testing import CliRunner
 from noderotation.commands.check import command as check
 from tests.docs.pages import ROOT
 
-SIZING = (ROOT / "docs" / "sizing.md").read_text()
+SIZING = (ROOT / "docs" / "guides/sizing.md").read_text()
 
 
 def checked(files: str) -> str:

@@ -41,7 +41,7 @@ def test_the_example_is_planned_as_recorded(flags: str, file: Path) -> None:
 
 
 def test_the_docs_tell_every_reason() -> None:
-    text = (ROOT / "docs" / "reasons.md").read_text()
+    text = (ROOT / "docs" / "reference/reasons.md").read_text()
     assert [code for code in causes.EXPLANATIONS if f"`{code}`" not in text] == []
 
 

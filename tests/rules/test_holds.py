@@ -21,7 +21,7 @@ from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster
 from tests.twin.measures import EXPIRED, ROTATED, measure, outages
 from tests.twin.situations import NEVER, app, singles
 
-GUIDE = (Path(__file__).parents[2] / "docs" / "on-call.md").read_text()
+GUIDE = (Path(__file__).parents[2] / "docs" / "guides/on-call.md").read_text()
 EXAMPLES = yaml.safe_load(GUIDE.split("```yaml\n")[1].split("```")[0])["spec"]["safety"][
     "holdWhile"
 ]

@@ -116,7 +116,9 @@ def test_the_overlay_of_the_tests_differs_in_the_urls_alone() -> None:
 
 
 def overlays_of_the_docs() -> list[str]:
-    text = "".join((ROOT / "docs" / page).read_text() for page in ("install.md", "on-call.md"))
+    text = "".join(
+        (ROOT / "docs" / page).read_text() for page in ("guides/kustomize.md", "guides/on-call.md")
+    )
     blocks = [block.split("```")[0] for block in text.split("```yaml\n")[1:]]
     return [block for block in blocks if "kind: Kustomization" in block]
 

@@ -32,7 +32,7 @@ def consolidation_pause(now: datetime) -> Object:
 
 
 def recommended_policy(pool: str, now: datetime) -> Object:
-    """Return the policy of ``docs/getting-started.md``, with a window that has just opened."""
+    """Return the policy of ``docs/install.md``, with a window that has just opened."""
     window = ALWAYS_OPEN | {
         "start": f"{now - timedelta(minutes=1):%H:%M}",
         "end": f"{now + timedelta(hours=4):%H:%M}",

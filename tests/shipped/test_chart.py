@@ -96,7 +96,7 @@ def test_a_policy_with_move_first_brings_the_permission_to_evict(
 
 
 def test_holds_and_notifications_render_what_the_guides_overlay_renders(shell: Shell) -> None:
-    (overlay,) = blocks("docs/on-call.md", "yaml", "Without Helm")
+    (overlay,) = blocks("docs/guides/on-call.md", "yaml", "Without Helm")
     script = "mkdir on-call; cat >on-call/kustomization.yaml; kubectl kustomize on-call"
     expected = by_name(shell.run(script, overlay))
     values = {

@@ -19,7 +19,7 @@ from tests.shipped.shell import Shell, blocks
 from tests.shipped.test_new_user import LONGEST, START, UPGRADE, await_kinds
 from tests.support.waiting import wait_until
 
-GUIDE = "docs/day-one.md"
+GUIDE = "docs/guides/day-one.md"
 NOON, NIGHT = 12, 3
 PATIENCE = 25.0
 """Karpenter looks for nodes to disrupt every ten seconds, and begins with drift without further checks."""

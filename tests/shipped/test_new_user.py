@@ -21,8 +21,8 @@ from tests.shipped.kubelet import ENGINE, Kubelet
 from tests.shipped.shell import PAGES, Failed, Shell, blocks
 from tests.support.waiting import wait_until
 
-START, HELM, INSTALL = "docs/getting-started.md", "docs/helm.md", "docs/install.md"
-SECURITY, UPGRADE = "docs/security.md", "docs/upgrade.md"
+START, HELM, INSTALL = "docs/install.md", "docs/guides/helm.md", "docs/guides/kustomize.md"
+SECURITY, UPGRADE = "docs/reference/security.md", "docs/guides/upgrade.md"
 AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"
 LONGEST = 180.0
 POLICY = "rotpol/nightly"

@@ -50,7 +50,7 @@ def test_programs_know_the_commands_and_flags_of_a_page(shell: Shell, page: str)
 
 
 def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
-    (given,) = blocks("docs/gitops.md", "yaml", "A remote base")
+    (given,) = blocks("docs/guides/gitops.md", "yaml", "A remote base")
     given = re.sub(r"ref=\S+", f"ref=v{VERSION}", given)
     remote = shell.run("mkdir far; cat >far/kustomization.yaml; kubectl kustomize far", given)
     local = shell.run("kubectl kustomize manifests")
@@ -58,13 +58,13 @@ def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
 
 
 def test_argo_cd_s_application_renders_the_same_each_time(shell: Shell) -> None:
-    source = yaml.safe_load(blocks("docs/gitops.md", "yaml", "Argo CD")[0])["spec"]["source"]
+    source = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "Argo CD")[0])["spec"]["source"]
     render = f"helm template {source['path']} -f -", yaml.safe_dump(source["helm"]["valuesObject"])
     assert shell.run(*render) == shell.run(*render)
 
 
 def test_flux_finds_its_path_and_image(shell: Shell) -> None:
-    ours, policies = yaml.safe_load_all(blocks("docs/gitops.md", "yaml", "Flux")[0])
+    ours, policies = yaml.safe_load_all(blocks("docs/guides/gitops.md", "yaml", "Flux")[0])
     (image,) = ours["spec"]["images"]
     assert f"image: {image['name']}:" in shell.run(f"kubectl kustomize {ours['spec']['path']}")
     assert policies["spec"]["dependsOn"] == [{"name": ours["metadata"]["name"]}]
@@ -80,7 +80,9 @@ def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     ],
 )
 def test_argo_cd_s_health_follows_ready(status: str, health: str) -> None:
-    (script,) = yaml.safe_load(blocks("docs/gitops.md", "yaml", "Argo CD")[1])["data"].values()
+    (script,) = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "Argo CD")[1])[
+        "data"
+    ].values()
     policy = f"obj = {{metadata={{generation=2}}, status={status}}}"
     assert (
         output("lua5.1", "-", given=f"{policy}; print((function() {script} end)().status)")

@@ -1,4 +1,4 @@
-"""The kinds of object that each rotation Event can be about, according to docs/reasons.md."""
+"""The kinds of object that each rotation Event can be about, according to docs/reference/reasons.md."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@
 {{- with (.Values.prometheus | default dict).url }}
   {{- /* The value is not shown, because it may contain credentials. */}}
   {{- if not (regexMatch "^https?://([[][0-9A-Fa-f:.]+[]]|[A-Za-z0-9._-]+)(:[0-9]{1,5})?(/[A-Za-z0-9._~%:/-]*)?$" .) }}
-    {{- fail "prometheus.url must be an address without credentials or parameters, like http://prometheus.monitoring.svc:9090. Put credentials into the Secret noderotation-prometheus (docs/on-call.md)." }}
+    {{- fail "prometheus.url must be an address without credentials or parameters, like http://prometheus.monitoring.svc:9090. Put credentials into the Secret noderotation-prometheus (docs/guides/on-call.md)." }}
   {{- end }}
 {{- end }}
 {{- with .Values.notifications }}
@@ -50,7 +50,7 @@
   {{- $level := dig "metadata" "labels" "pod-security.kubernetes.io/enforce" "privileged" $namespace }}
   {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $namespace }}
   {{- if and (ne $level "privileged") (or (ne $owner .Release.Name) (eq .Release.Namespace "node-rotation-system")) }}
-    {{- fail (printf "drain.hostNetwork is true, but the namespace node-rotation-system enforces the Pod Security level '%s', which forbids hostNetwork. Read docs/helm.md, then run: kubectl label namespace node-rotation-system pod-security.kubernetes.io/enforce=privileged --overwrite" $level) }}
+    {{- fail (printf "drain.hostNetwork is true, but the namespace node-rotation-system enforces the Pod Security level '%s', which forbids hostNetwork. Read docs/guides/helm.md, then run: kubectl label namespace node-rotation-system pod-security.kubernetes.io/enforce=privileged --overwrite" $level) }}
   {{- end }}
 {{- end }}
 
@@ -60,7 +60,7 @@
   {{- if not ($served.Has "karpenter.sh/v1") }}
     {{- fail "The cluster does not serve the API karpenter.sh/v1. Install Karpenter 1.0 or later first." }}
   {{- else if not ($served.Has "metacontroller.k8s.io/v1alpha1") }}
-    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/getting-started.md)." }}
+    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/install.md)." }}
   {{- else if and $drain.enabled (eq ($drain.certificate | default "cert-manager") "cert-manager") (not ($served.Has "cert-manager.io/v1")) }}
     {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=generated." }}
   {{- else if and .Values.monitoring.enabled (not ($served.Has "monitoring.coreos.com/v1")) }}

@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 
 
 class Topic(Enum):
-    """The heading under which ``docs/reasons.md`` lists a reason."""
+    """The heading under which ``docs/reference/reasons.md`` lists a reason."""
 
     POOL = "Why no rotation starts in a NodePool"
     NODE = "Why a node is skipped"

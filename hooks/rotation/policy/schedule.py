@@ -1,7 +1,7 @@
 """Computes the timing of a NodePool's rotations from its RotationPolicy and maintenance windows.
 
 The results include the age at which a node is rotated, and the number of rotations that fit in one
-window. docs/sizing.md explains the formulas, and :mod:`hooks.rotation.policy.findings` checks the
+window. docs/guides/sizing.md explains the formulas, and :mod:`hooks.rotation.policy.findings` checks the
 results.
 """
 

@@ -1,6 +1,6 @@
 """Gives each node of a NodePool its last start, its usable windows, its planned window and its next attempt.
 
-Every rule about the time of a rotation reads this timetable. docs/sizing.md explains it.
+Every rule about the time of a rotation reads this timetable. docs/guides/sizing.md explains it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 # Removes the references to the token Secret from the controller objects, so that Metacontroller does not watch
 # all Secrets. List this directory under `components:`, and install Metacontroller from
-# prerequisites/metacontroller-without-secret-access, which sends the token in another way (docs/security.md).
+# prerequisites/metacontroller-without-secret-access, which sends the token in another way (docs/reference/security.md).
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

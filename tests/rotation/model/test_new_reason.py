@@ -32,7 +32,7 @@ objects = policy(suspend=True), pool(), node("a", "44h")
 print(json.dumps({
     "sync": [decision.reason, *(line.warning for line in decision.reports)],
     "events": [[each.reason, each.kind, each.warning, each.note] for each in decision.events],
-    "docs": generate((ROOT / "docs/reasons.md").read_text()),
+    "docs": generate((ROOT / "docs/reference/reasons.md").read_text()),
     **{words: run(words, *objects).stdout for words in ("status", "plan --all", "plan --output html")},
 }))
 """
