@@ -103,6 +103,10 @@ e2e-upgrade: $(VENV)/.wheel ## upgrade from the previous release during rotation
 e2e-node: $(VENV)/.wheel ## test the chart and the pre-pull on real kubelets (needs root, Go and containerd)
 	$(VENV)/bin/python -P tests/node/launch.py tests/node $(ARGS)
 
+.PHONY: e2e-install
+e2e-install: $(VENV)/.wheel cli ## follow docs/install.md on real kubelets (needs the same as e2e-node, and METACONTROLLER)
+	$(VENV)/bin/python -P tests/node/launch.py tests/node/first_day.py $(ARGS)
+
 .PHONY: e2e-aws
 e2e-aws: $(VENV)/.wheel ## rotate nodes with Karpenter's real AWS provider and a mock of AWS (needs Go, unshare and ip)
 	$(VENV)/bin/python -P tests/aws/launch.py tests/aws $(ARGS)
@@ -197,8 +201,13 @@ picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
 # The command exits with status 1, because some nodes of the example miss their deadline.
 	$(VENV)/bin/noderotation plan examples/fleet --for 8d --output svg >docs/plan.svg || test -s docs/plan.svg
 
-.PHONY: cli image push shipped version
-cli: ## install only the noderotation command, as build/cli/bin/noderotation
+.PHONY: chart cli image push shipped version
+chart: ## copy the Helm chart to build/chart, without the symbolic links about which Helm warns
+	rm -rf build/chart
+	mkdir -p build
+	cp -RL charts/noderotation build/chart
+
+cli: chart ## install the noderotation command as build/cli/bin/noderotation, and write build/chart
 	rm -rf build/cli
 	PYTHON=$(PYTHON) release/install build/cli/venv
 # Users put build/cli/bin first on their PATH, where the virtual environment's python3 would hide their own.

@@ -1,3 +1,8 @@
+# If true, the chart installs the recommended set-up (docs/install.md). It then treats moveFirst.enabled,
+# drain.enabled and drain.protectLastReplica as true. If the cluster has no cert-manager, the chart generates the
+# webhook's certificate. For only a part of that set-up, leave this false and set those values.
+recommended: false
+
 image:
   # The repository to which `make image push` pushed the image.
   repository: noderotation-hooks
@@ -70,12 +75,28 @@ token:
   create: true
 
 metacontroller:
+  # If true, the chart also runs Metacontroller, with only the permissions that noderotation needs. If Helm finds
+  # a Metacontroller in the cluster, the chart uses that one instead (docs/guides/helm.md).
+  install: false
   # The namespace in which Metacontroller runs. The NetworkPolicy allows only this namespace to call the
   # hooks.
   namespace: metacontroller
-  # Set this to false if Metacontroller has no permission to read Secrets. Metacontroller must then get the
-  # token as docs/reference/security.md describes.
+  # If false, Metacontroller needs no permission to read Secrets. A Metacontroller that the chart does not run
+  # must then get the token as docs/reference/security.md describes.
   readsSecrets: true
+  # The remaining values apply only to a Metacontroller that the chart runs. Its Pod also gets
+  # priorityClassName, podLabels and commonLabels.
+  image: ghcr.io/metacontroller/metacontroller:v4.17.2
+  imagePullSecrets: []
+  # Metacontroller's memory grows with the Pods in the cluster, so it has no limit. Raise the request above 4,000
+  # Pods.
+  resources:
+    requests: {cpu: 100m, memory: 512Mi}
+  # Metacontroller prefers a node that Karpenter does not manage. Such nodes often have this taint.
+  tolerations:
+    - {key: CriticalAddonsOnly, operator: Exists}
+  nodeSelector:
+    kubernetes.io/os: linux
 
 # The replicas and resources of the hook server, which performs the rotations.
 replicas: 2
@@ -154,6 +175,9 @@ drain:
 # dashboard.
 monitoring:
   enabled: false
+  # The address at which your team can open docs/runbook.md. Each alert's runbook_url then links to its section
+  # there. If empty, runbook_url is a path in this repository.
+  runbookUrl: ""
   # The alert NodeRotationNodeTooOld fires when a node is older than this number of days, unless its policy has
   # maxAge.
   maxNodeAgeDays: 31

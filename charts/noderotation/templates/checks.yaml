@@ -1,4 +1,5 @@
 {{- /* These checks reject a configuration that cannot work, before Helm changes anything. */}}
+{{- include "noderotation.applyRecommended" . }}
 {{- $drain := .Values.drain }}
 {{- if and $drain.enabled (eq $drain.certificate "own") (not (contains "BEGIN CERTIFICATE" $drain.caBundle)) }}
   {{- fail "drain.certificate is set to 'own', but drain.caBundle contains no PEM certificate. Pass your CA certificate with --set-file drain.caBundle=ca.crt" }}
@@ -14,6 +15,12 @@
   {{- /* The value is not shown, because it may contain credentials. */}}
   {{- if not (regexMatch "^https?://([[][0-9A-Fa-f:.]+[]]|[A-Za-z0-9._-]+)(:[0-9]{1,5})?(/[A-Za-z0-9._~%:/-]*)?$" .) }}
     {{- fail "prometheus.url must be an address without credentials or parameters, like http://prometheus.monitoring.svc:9090. Put credentials into the Secret noderotation-prometheus (docs/guides/on-call.md)." }}
+  {{- end }}
+{{- end }}
+{{- with .Values.monitoring.runbookUrl }}
+  {{- /* Prometheus would run text in braces as a template. */}}
+  {{- if not (regexMatch "^https?://[^\\s#{}]+$" .) }}
+    {{- fail (printf "monitoring.runbookUrl is %q. Write the address of your copy of the runbook, without an anchor, like https://git.example.com/noderotation/docs/runbook.md." .) }}
   {{- end }}
 {{- end }}
 {{- with .Values.notifications }}
@@ -57,10 +64,14 @@
 {{- /* The remaining checks run only if Helm is connected to a cluster. */}}
 {{- if lookup "v1" "Namespace" "" "default" }}
   {{- $served := .Capabilities.APIVersions }}
+  {{- $metacontroller := include "noderotation.metacontroller" . | fromYaml }}
   {{- if not ($served.Has "karpenter.sh/v1") }}
     {{- fail "The cluster does not serve the API karpenter.sh/v1. Install Karpenter 1.0 or later first." }}
-  {{- else if not ($served.Has "metacontroller.k8s.io/v1alpha1") }}
-    {{- fail "Metacontroller is not installed in the cluster. Install Metacontroller first (see docs/install.md)." }}
+  {{- else if not (or ($served.Has "metacontroller.k8s.io/v1alpha1") $metacontroller.own) }}
+    {{- with $metacontroller.existing }}
+      {{- fail (printf "%s runs Metacontroller, but Metacontroller's CRDs are missing. Install its CRDs, or delete that workload." .) }}
+    {{- end }}
+    {{- fail "Metacontroller is not installed in the cluster. Add --set metacontroller.install=true, or install Metacontroller first." }}
   {{- else if and $drain.enabled (eq ($drain.certificate | default "cert-manager") "cert-manager") (not ($served.Has "cert-manager.io/v1")) }}
     {{- fail "The graceful drain needs a certificate, but cert-manager is not installed. Install cert-manager first, or set drain.certificate=generated." }}
   {{- else if and .Values.monitoring.enabled (not ($served.Has "monitoring.coreos.com/v1")) }}

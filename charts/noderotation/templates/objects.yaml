@@ -1,4 +1,8 @@
+{{- include "noderotation.applyRecommended" . }}
 {{- $values := .Values }}
+{{- $metacontroller := include "noderotation.metacontroller" . | fromYaml }}
+{{- /* Argo CD renders the chart without a cluster. It needs no hooks, because it applies CRDs first. */}}
+{{- $controllersAreHooks := and $metacontroller.own (lookup "v1" "Namespace" "" "default") }}
 {{- $hostPorts := and $values.drain.enabled $values.drain.hostNetwork $values.drain.hostPorts }}
 {{- $certificate := $values.drain.certificate | default "cert-manager" }}
 {{- $caBundle := $values.drain.caBundle | default "" | b64enc }}
@@ -123,7 +127,7 @@
 
   {{- else if eq $it "NetworkPolicy/noderotation-hooks" }}
     {{- $peer := first (first .spec.ingress).from }}
-    {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $values.metacontroller.namespace }}
+    {{- $_ := set $peer.namespaceSelector.matchLabels "kubernetes.io/metadata.name" $metacontroller.namespace }}
 
   {{- else if eq $it "NetworkPolicy/noderotation-prometheus" }}
     {{- $port := regexFind ":[0-9]+$" (urlParse $prometheus.url).host | trimPrefix ":" }}
@@ -150,11 +154,18 @@
         {{- $_ := unset .webhook "authorization" }}
       {{- end }}
     {{- end }}
+    {{- if $controllersAreHooks }}
+      {{- $wanted = false }}
+      {{- include "noderotation.controllerHooks" (dict "root" $ "object" .) }}
+    {{- end }}
 
   {{- else if has .kind (list "ServiceMonitor" "PrometheusRule") }}
     {{- $_ := merge .metadata.labels ($values.monitoring.labels | default dict) }}
     {{- range .spec.groups }}
       {{- range .rules }}
+        {{- if and $values.monitoring.runbookUrl (hasKey . "alert") }}
+          {{- $_ := set .annotations "runbook_url" (replace "docs/runbook.md" $values.monitoring.runbookUrl .annotations.runbook_url) }}
+        {{- end }}
         {{- if eq (get . "alert") "NodeRotationNodeTooOld" }}
           {{- $_ := set . "expr" (replace "> 31 *" (printf "> %v *" ($values.monitoring.maxNodeAgeDays | default 31)) .expr) }}
         {{- end }}
@@ -165,4 +176,11 @@
   {{- if $wanted }}
     {{- include "noderotation.document" (dict "root" $ "object" .) }}
   {{- end }}
+{{- end }}
+
+{{- if and $controllersAreHooks (not $values.drain.enabled) }}
+  {{- /* An earlier revision may have enabled the graceful drain. The hook's own short-lived object watches nothing. */}}
+  {{- $controller := include "noderotation.file" (dict "files" .Files "path" "manifests/drain/decoratorcontroller.yaml") | fromYaml }}
+  {{- $_ := set $controller "spec" (dict "resources" list "hooks" dict) }}
+  {{- include "noderotation.deletionHook" (dict "root" . "object" $controller "events" "pre-upgrade,pre-rollback") }}
 {{- end }}

@@ -18,4 +18,13 @@ data:
 {{- if .Values.token.create }}
   {{- $secret := include "noderotation.tokenSecret" . | fromYaml }}
   {{- include "noderotation.document" (dict "root" . "object" $secret) }}
+  {{- if not (dig "readsSecrets" true .Values.metacontroller) }}
+    {{- /* The kubelet gives the token to Metacontroller, and needs a copy in Metacontroller's namespace. */}}
+    {{- $metacontroller := include "noderotation.metacontroller" . | fromYaml }}
+    {{- if and $metacontroller.own (ne $metacontroller.namespace $secret.metadata.namespace) }}
+      {{- $_ := set $secret.metadata "namespace" $metacontroller.namespace }}
+      {{- $_ = unset $secret.metadata "annotations" }}
+      {{- include "noderotation.document" (dict "root" . "object" $secret) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
