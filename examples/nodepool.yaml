@@ -1,4 +1,5 @@
-# A NodePool whose nodes expire a week after the policy's maxAge. Karpenter limits each drain to one hour.
+# The recommended NodePool for policy.yaml. Its nodes expire a week after the policy's maxAge, and
+# Karpenter limits each drain to one hour.
 apiVersion: karpenter.sh/v1
 kind: NodePool
 metadata:
@@ -13,6 +14,12 @@ spec:
       # Leaves Drifted nodes to noderotation.
       - nodes: "0"
         reasons: [Drifted]
+      # Pauses consolidation during the policy's windows, and until a late rotation has ended. The schedule
+      # is in UTC. If you change the windows, `noderotation check -f examples` prints the new budget.
+      - nodes: "0"
+        reasons: [Underutilized]
+        schedule: "0 17 * * tue,fri,sun"
+        duration: 5h20m
   template:
     spec:
       expireAfter: 510h

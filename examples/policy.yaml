@@ -1,5 +1,6 @@
-# Rotates the nodes of the NodePools labelled workload=api on two nights a week, one node at a time.
-# Each old node is drained only after its replacement is ready.
+# The recommended policy. It rotates the nodes of the NodePools labelled workload=api on three nights a week.
+# It needs the settings in nodepool.yaml, and an install with the Helm value recommended=true, which allows
+# MoveFirst and adds the graceful drain.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -8,21 +9,27 @@ spec:
   nodePoolSelector:
     matchLabels:
       workload: api
-  ageThreshold: calendar
-  minRotationChances: 2
+  maintenanceWindows:
+    - timezone: Asia/Tokyo
+      days: [Mon, Wed, Sat]
+      start: "02:00"
+      end: "06:00"
+  # The old node stays until its Pods run elsewhere.
+  strategy: MoveFirst
   # Two weeks, and a few hours in which the last window can end. The NodePool's expireAfter is a week
   # longer, so that a blocked node waits for your fix instead of expiring.
   maxAge: 342h
-  # This needs the NodePool disruption budget for Drifted nodes in nodepool.yaml.
+  # A node is rotated as late as possible, and earlier only if its window would be too full.
+  ageThreshold: calendar
+  rotateAhead: true
+  # New machine images arrive in the windows too.
   rotateDrifted: true
   drift:
+    # A new image runs on a tenth of the nodes first. Omit this if your windows are more than three days apart.
+    soak: 20h
     # A blocked node that has been Drifted for a week can be drained by force in a window.
     deadline: 168h
-    # A soak tests a new image on a tenth of the nodes first. Set it if your windows are at most three
-    # days apart. With the windows below, it would delay a patch by up to four days.
-    # soak: 20h
-  maintenanceWindows:
-    - timezone: Asia/Tokyo
-      days: [Wed, Sat]
-      start: "02:00"
-      end: "06:00"
+  surge:
+    # Karpenter may choose any zone and capacity type that the Pods allow.
+    matchNodeRequirements:
+      required: [kubernetes.io/arch]

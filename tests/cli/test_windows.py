@@ -53,7 +53,7 @@ def test_the_example_as_json() -> None:
                 "open": True,
                 "opensAt": "2026-12-04T17:00:00Z",
                 "closesAt": "2026-12-01T21:00:00Z",
-                "periodSeconds": 345600,
+                "periodSeconds": 259200,
                 "occurrences": [
                     {"start": "2026-12-01T17:00:00Z", "end": "2026-12-01T21:00:00Z"},
                     {"start": "2026-12-04T17:00:00Z", "end": "2026-12-04T21:00:00Z"},
