@@ -69,7 +69,7 @@ def with_expected_stop(fleet: Fleet, policy: Policy, claim: Claim, now: datetime
     if successor.deleting:
         reason = Reason.HOST_LEAVING
         cause = f"its successor, NodeClaim {successor.name}, is being deleted"
-    elif successor.pool not in open_pools(fleet, policy, fleet.policies, now) | {claim.pool}:
+    elif successor.pool not in open_pools(fleet, claim.pool, policy, fleet.policies, now):
         reason = Reason.HOST_OF_ANOTHER_POOL
         cause = reason.traits.meaning
     else:

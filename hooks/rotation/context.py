@@ -87,7 +87,7 @@ class View:
     def open_pools(self) -> frozenset[str]:
         """The names of the NodePools to whose nodes this NodePool's rotations may move Pods now."""
         policy = self.governance.policy or DEFAULT_POLICY
-        return open_pools(self.reader, policy, self.obs.policies, self.now) | {self.pool.name}
+        return open_pools(self.reader, self.pool.name, policy, self.obs.policies, self.now)
 
     @lazy
     def _claims_by_name(self) -> Mapping[str, Claim]:

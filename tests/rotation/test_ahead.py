@@ -241,9 +241,7 @@ def test_a_node_that_is_about_to_go_early_is_no_successor() -> None:
     refused = [
         host.name
         for host in obs.claims[1:]
-        if is_successor_due(
-            situation.policy, obs.pool, host, obs.claims[0], obs.now, situation.soon_ahead
-        )
+        if is_successor_due(situation.timetable, host, obs.claims[0], obs.now, situation.soon_ahead)
     ]
     assert refused == ["b", "c"]
 

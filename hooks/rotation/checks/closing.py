@@ -40,7 +40,7 @@ from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.successor.node_fit import term_matches_pod
 from hooks.rotation.successor.nodepool_limits import (
-    is_at_limits,
+    has_no_room_for,
 )
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
 from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
@@ -76,7 +76,7 @@ def can_add_nodes(pool: Pool) -> bool:
 def can_spare_node(candidate: Candidate) -> bool:
     """Return whether the Pods that closing would keep off the candidate's Node could run elsewhere."""
     pool = candidate.situation.pool
-    if not can_add_nodes(pool) or is_at_limits(pool, candidate.node):
+    if not can_add_nodes(pool) or has_no_room_for(pool, candidate.node):
         return False
     return not _stranded_pod(candidate)
 
@@ -85,7 +85,7 @@ def check_node(candidate: Candidate, jobs: Jobs) -> ClosingCheck:
     """Read the candidate's Node and Pods, and return whether the Node may be closed and needs to be."""
     node = candidate.node
     name = candidate.claim.name
-    if is_at_limits(candidate.situation.pool, node):
+    if has_no_room_for(candidate.situation.pool, node):
         return ClosingCheck(AT_LIMITS)
     now = candidate.situation.now
     rest = replace(candidate, reader=_WithoutAwaitedPods(candidate.reader, jobs, now))

@@ -14,6 +14,7 @@ the deletion belongs in :mod:`hooks.rotation.checks.pre_delete`.
 from __future__ import annotations
 
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 
 from hooks import names
 from hooks.rotation.checks.candidate import PoolSituation
@@ -37,6 +38,7 @@ from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.writes import ClaimGuard, DeleteRotatedClaim
 from hooks.rotation.move.progress import read_progress
 from hooks.rotation.policy.due import fallback_applies, is_due
+from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.successor import placeholder
 
 
@@ -199,10 +201,16 @@ def _readiness_refusal(
     lane = pool.lane_of(claim.name)
     if lane.abort == claim.name:
         return Reason.ABORTED
+    policy = write.policy
+    # `write.policy` describes a drain. But the returns of a MoveFirst policy stop its fallback too.
+    if write.mode is Mode.FALLBACK:
+        governing = resolve_governance(write.policies, pool.labels).policy
+        if governing is not None and governing.move_first:
+            policy = replace(policy, move_first=True)
     situation = PoolSituation(
         write.now,
         pool,
-        write.policy,
+        policy,
         lane=lane,
         suspended=write.suspended,
         still_drains=write.still_drains,
@@ -226,7 +234,7 @@ def _readiness_refusal(
 
 
 def _successor_pools(reader: Reader, write: DeleteRotatedClaim) -> frozenset[str]:
-    return open_pools(reader, write.policy, write.policies, write.now) | {write.pool}
+    return open_pools(reader, write.pool, write.policy, write.policies, write.now)
 
 
 def is_dead(reader: Reader, claim: Claim) -> bool:

@@ -24,6 +24,7 @@ from hooks.rotation.checks.failover import (
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
 from hooks.rotation.checks.rounds import pods_for_successor
+from hooks.rotation.checks.successor_pools import Policies
 from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
@@ -163,11 +164,10 @@ def _check_successor_node(
     if owner is None or not owner.initialized:
         detail = f"The drain waits until Karpenter marks the successor {host.name} as Initialized"
         return Objection(Reason.HOST_NOT_INITIALIZED, detail)
-    policy = write.policy
     if host.pool != pool.name and (other := reader.pool(host.pool)):
         pool = other
-        policy = resolve_governance(write.policies, other.labels).policy or policy
-    if is_successor_due(policy, pool, owner, claim, write.now, write.soon_ahead):
+    timetable = successors_timetable(pool, write.policies, write.policy, write.now)
+    if is_successor_due(timetable, owner, claim, write.now, write.soon_ahead):
         detail = f"Node {host.name} cannot be the successor, because it is itself due for rotation"
         return Objection(Reason.HOST_DUE, detail, AvoidReason.DUE)
     if not write.policy.safety.enforce:
@@ -248,9 +248,15 @@ def created_during_attempt(other: Claim, candidate: Claim) -> bool:
     return isinstance(candidate.started_at, datetime) and other.created > candidate.started_at
 
 
+def successors_timetable(
+    pool: Pool, policies: Policies, of_rotation: Policy, now: datetime
+) -> Timetable:
+    """Return when the nodes of the successor's NodePool are due, by its own policy if it has one."""
+    return Timetable(resolve_governance(policies, pool.labels).policy or of_rotation, pool, now)
+
+
 def is_successor_due(
-    policy: Policy,
-    pool: Pool,
+    timetable: Timetable,
     host: Claim,
     candidate: Claim,
     now: datetime,
@@ -265,7 +271,7 @@ def is_successor_due(
     # accepted.
     if created_during_attempt(host, candidate) or host.created == candidate.started_at:
         return False
-    return host.name in soon_ahead or is_due(Timetable(policy, pool, now), host, now)
+    return host.name in soon_ahead or is_due(timetable, host, now)
 
 
 def read_claim_of_node(reader: Reader, host: Node, successor: str | None) -> Claim | None:

@@ -26,7 +26,7 @@ from hooks.rotation.policy.windows import DAY
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.successor.affinity import PLATFORM_LABELS
 from hooks.rotation.successor.merged_pools import merge_pools
-from hooks.rotation.successor.nodepool_limits import is_at_limits
+from hooks.rotation.successor.nodepool_limits import has_no_room_for
 from hooks.rotation.successor.pod_constraints import combine_pod_constraints
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 from hooks.rotation.successor.requirements import conflicting_requirement
@@ -44,12 +44,15 @@ def selected_pools(policy: Policy, pools: Iterable[Pool]) -> list[Pool]:
     return sorted(selected, key=lambda pool: (-pool.weight, pool.name))
 
 
-def open_pools(reader: Reader, policy: Policy, policies: Policies, now: datetime) -> frozenset[str]:
-    """Return the names of the selected NodePools to whose nodes Pods may be moved now."""
+def open_pools(
+    reader: Reader, own: str, policy: Policy, policies: Policies, now: datetime
+) -> frozenset[str]:
+    """Return the names of the NodePools to whose nodes the NodePool ``own`` may move Pods now."""
     if policy.successor_pools is None:
-        return frozenset()
+        return frozenset({own})
     selected = selected_pools(policy, reader.pools())
-    return frozenset(pool.name for pool in selected if not _why_closed(pool, policies, now))
+    others = (pool.name for pool in selected if not _why_closed(pool, policies, now))
+    return frozenset({own, *others})
 
 
 def why_unusable(pool: Pool, policies: Policies, now: datetime) -> str:
@@ -117,14 +120,14 @@ def _suitable_pools(
     ]
     if is_retired(own) or not suits(own):
         return trusted or others or [own]
-    if not is_at_limits(own, node) and (not trusted or _is_turn_of_own_pool(own, claim)):
+    if not has_no_room_for(own, node) and (not trusted or _is_turn_of_own_pool(own, claim)):
         return [own]
     chosen = trusted or others
     # Nodes must not expire because the selected NodePools have no capacity.
     is_needed = (
         claim.failed_attempts > 0
         or (isinstance(own.last_failure_at, datetime) and obs.now - own.last_failure_at < DAY / 2)
-        or all(is_at_limits(pool, node) for pool in chosen)
+        or all(has_no_room_for(pool, node) for pool in chosen)
     )
     if is_needed or matches(policy.successor_pools, own.labels):
         chosen.append(own)

@@ -130,6 +130,10 @@ class Watch:
     failing: tuple[str, ...] = ()
     """The old NodeClaims of the rotations whose Pods failed when they were last examined."""
 
+    def has_failed_on(self, node: str) -> bool:
+        """Return whether the named Node has taken the Pods of one of the ``failing`` rotations."""
+        return any(node in each.hosts for each in self.rotations if each.claim in self.failing)
+
 
 NOTHING_WATCHED: Final = Watch()
 

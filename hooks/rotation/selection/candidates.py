@@ -86,6 +86,9 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     urgent_by = situation.ahead.urgency.get(claim.name, NEVER if order[0] else order[1])
     if priority is not Priority.EXPIRING:
         urgent_by = min(urgent_by, overdue_from(policy, claim))
+    # The failing Pods wait for the corrected image. As the youngest node, theirs would get it last.
+    if priority is Priority.DRIFTED and situation.pool.watch.has_failed_on(claim.node_name):
+        urgent_by = ALWAYS
     if not isinstance(failed_at, datetime) or backoff_end(policy, claim) <= max(
         situation.now, situation.timetable.next_attempt(claim).until
     ):

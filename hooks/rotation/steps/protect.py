@@ -10,13 +10,16 @@ from __future__ import annotations
 
 from hooks import names
 from hooks.rotation.checks.guards import is_being_removed
-from hooks.rotation.checks.pre_delete import created_during_attempt, is_successor_due
+from hooks.rotation.checks.pre_delete import (
+    created_during_attempt,
+    is_successor_due,
+    successors_timetable,
+)
 from hooks.rotation.context import GovernedRotation, Rotation, View
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodes import Node
 from hooks.rotation.model.writes import ProtectNode, UnprotectNode, Write
-from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.lanes import belongs_to_other_rotation
 from hooks.rotation.state.node_marks import marked_for, protect_change
@@ -117,8 +120,8 @@ def reject_unsuitable_successor(rotation: GovernedRotation) -> ProtectNode | Non
     cause: AvoidReason | None = AvoidReason.DUE
     soon_ahead = rotation.planning.soon_ahead
     pool = view.obs.of_pool(owner.pool).pool
-    policy = resolve_governance(view.obs.policies, pool.labels).policy or rotation.policy
-    if not is_successor_due(policy, pool, owner, claim, view.now, soon_ahead):
+    timetable = successors_timetable(pool, view.obs.policies, rotation.policy, view.now)
+    if not is_successor_due(timetable, owner, claim, view.now, soon_ahead):
         cause = rotation.objection.cause if rotation.objection else None
     rejected = (
         view.claim_of(n) for n in view.obs.all_nodes if n.avoided and marked_for(n, claim.name)

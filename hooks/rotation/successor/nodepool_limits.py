@@ -58,7 +58,7 @@ def with_minimum_cpus(pool: Pool, capacity: Resources) -> Resources:
     return {**capacity, "cpu": Fraction(min_cpus or 0)} if below_minimum else capacity
 
 
-def is_at_limits(pool: Pool, node: Node) -> bool:
+def has_no_room_for(pool: Pool, node: Node) -> bool:
     """Return whether the NodePool's limits leave no room for another node like ``node``."""
     return bool(exceeded_limits(pool, with_minimum_cpus(pool, node.allocatable or {})))
 

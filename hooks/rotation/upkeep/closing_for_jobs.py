@@ -45,7 +45,7 @@ from hooks.rotation.selection.ahead import without_opted_out_nodes
 from hooks.rotation.selection.closing_checks import ClosingChecks
 from hooks.rotation.selection.turns import Turns
 from hooks.rotation.state.closed_nodes import closed_since
-from hooks.rotation.successor.nodepool_limits import is_at_limits
+from hooks.rotation.successor.nodepool_limits import has_no_room_for
 
 MAX_CHANGES: Final = 10
 """The most Nodes that one sync closes, and the most that it reopens. Each change causes the next sync."""
@@ -177,7 +177,7 @@ class _Review:
         if claim is None or claim.deleting or claim.name in self._lanes:
             # The Node stays closed through its rotation, and until it is gone.
             return ""
-        if is_at_limits(self._view.pool, node):
+        if has_no_room_for(self._view.pool, node):
             return AT_LIMITS
         if not self._turns.is_near(claim) and not self._awaits_next_window(claim, since):
             return f"{_NOT_FAULTY}, and its rotation cannot start within jobs.closeBefore"

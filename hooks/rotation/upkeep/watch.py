@@ -21,7 +21,7 @@ from hooks.rotation.checks.failing_pods import (
     failures_under,
 )
 from hooks.rotation.context import View
-from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.controllers import read_health, ready_pods_to_move, workload_of
 from hooks.rotation.health.evidence import new_claims, successor_claim
 from hooks.rotation.health.moved_pods import FailingPod, first_and_last, steady_pods
 from hooks.rotation.health.recovery import quote_pod
@@ -154,16 +154,17 @@ def _to_watch(
     """Return what the watch stores about a rotation. ``earlier`` is from its previous verdict, if any."""
     try:
         moved = _moved_to_new_nodes(view, record)
+        others = _other_arrivals(view, record)
     except ReadError:
         # What the rotation has recorded is less exact, but keeps the successor under watch.
         hosts = [record.successor]
         versions = record.versions
     else:
         # The node of a Pod that is not Ready goes first, so that it is watched even among many nodes.
-        counts = Counter(pod.node_name for pod in moved)
+        counts = Counter(pod.node_name for pod in (*moved, *others))
         unready = {pod.node_name for pod in moved if not pod.ready}
         hosts = sorted(counts, key=lambda node: (node not in unready, -counts[node], node))
-        versions = version_hashes(steady_pods(record, moved))
+        versions = version_hashes((*steady_pods(record, moved), *others))
     if earlier is not None:
         hosts = list(dict.fromkeys((*earlier.hosts, *hosts)))
         versions = joined_versions((*earlier.versions.split(","), *versions.split(",")))
@@ -186,6 +187,23 @@ def _moved_to_new_nodes(view: View, record: VerificationRecord) -> list[Pod]:
         for pod in view.reader.pods_on(record.successor) if is_large else health.pods:
             pods[pod.key] = pod
     return [p for p in pods.values() if p.node_name in new_nodes and p.is_newer(record.started)]
+
+
+def _other_arrivals(view: View, record: VerificationRecord) -> list[Pod]:
+    """Return the Pods of other workloads that have started on the successor without any trouble."""
+    # The scheduler can exchange the Pods of two NodePools' simultaneous rotations. Neither NodePool would
+    # then know enough of the Pods on its successor.
+    own = {each.identity for each in record.workloads}
+    pods = view.reader.pods_on(record.successor) if record.successor else ()
+    return [
+        pod
+        for pod in ready_pods_to_move(pods)
+        if (workload := workload_of(pod)) is not None
+        and workload.identity not in own
+        and not workload.finite
+        and pod.is_newer(record.started)
+        and not pod.restarts
+    ]
 
 
 def _is_worth_watching(
