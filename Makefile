@@ -198,8 +198,8 @@ schema: $(VENV)/.pins ## regenerate the JSON schema for editors in schemas/ from
 	PYTHONPATH=. $(RUN) tests.protocol.editor_schema
 
 picture: $(VENV)/.wheel ## regenerate docs/plan.svg from examples/fleet
-# The command exits with status 1, because some nodes of the example miss their deadline.
-	$(VENV)/bin/noderotation plan examples/fleet --for 8d --output svg >docs/plan.svg || test -s docs/plan.svg
+# The plan lasts until every node would have expired.
+	$(VENV)/bin/noderotation plan examples/fleet --for 15d --output svg >docs/plan.svg
 
 .PHONY: chart cli image push shipped version
 chart: ## copy the Helm chart to build/chart, without the symbolic links about which Helm warns

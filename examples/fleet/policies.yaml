@@ -1,14 +1,18 @@
-# Edit these policies, then run `noderotation plan examples/fleet` to see how the plan changes.
-# The policy "shop" has the recommended settings, except maxAge. The policy "search" is too weak for its NodePool.
+# The recommended policy, which ../policy.yaml explains. Edit it, then run `noderotation plan examples/fleet`
+# to see how the plan changes.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
-  name: shop
+  name: nights
 spec:
-  nodePoolSelector:
-    matchLabels:
-      workload: shop
+  nodePoolSelector: {}
+  maintenanceWindows:
+    - timezone: Europe/Berlin
+      days: [Mon, Tue, Wed, Thu, Fri]
+      start: "02:00"
+      end: "06:00"
   strategy: MoveFirst
+  maxAge: 510h
   ageThreshold: calendar
   rotateAhead: true
   rotateDrifted: true
@@ -16,23 +20,3 @@ spec:
   surge:
     matchNodeRequirements:
       required: [kubernetes.io/arch]
-  maintenanceWindows:
-    - timezone: Europe/Berlin
-      days: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]
-      start: "01:00"
-      end: "06:00"
----
-apiVersion: noderotation.io/v1alpha1
-kind: RotationPolicy
-metadata:
-  name: search
-spec:
-  nodePoolSelector:
-    matchLabels:
-      workload: search
-  ageThreshold: calendar
-  maintenanceWindows:
-    - timezone: America/New_York
-      days: [Tue, Thu, Sat]
-      start: "03:00"
-      end: "04:00"

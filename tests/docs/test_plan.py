@@ -12,7 +12,7 @@ from tests.docs.pages import ROOT
 
 
 def test_every_line_of_example_output_is_printed() -> None:
-    fleet = [str(ROOT / "examples" / "fleet"), "--at", "2026-11-02T16:00:00Z"]
+    fleet = [str(ROOT / "examples" / "trouble"), "--at", "2026-11-02T16:00:00Z"]
     commands = (["plan", *fleet, "--for", "8d", "--all"], ["status", "-f", *fleet])
     printed = {
         line for words in commands for line in CliRunner().invoke(group, words).stdout.splitlines()

@@ -80,9 +80,9 @@ def test_the_helm_and_gitops_examples_have_it() -> None:
 
 
 def test_the_example_cluster_has_it() -> None:
-    shop, _ = yaml.safe_load_all(Path(ROOT, "examples", "fleet", "policies.yaml").read_text())
+    shop, _ = yaml.safe_load_all(Path(ROOT, "examples", "trouble", "policies.yaml").read_text())
     assert settings_of(shop["spec"]) == RECOMMENDED_SPEC
-    cluster = yaml.safe_load(Path(ROOT, "examples", "fleet", "cluster.yaml").read_text())
+    cluster = yaml.safe_load(Path(ROOT, "examples", "trouble", "cluster.yaml").read_text())
     assert advised_budgets(shop, cluster) == {}
 
 

@@ -15,7 +15,7 @@ from noderotation.commands.main import group
 Object: TypeAlias = dict[str, Any]
 NOW = datetime(2026, 11, 2, tzinfo=UTC)
 """The beginning of a Monday."""
-EXAMPLE = Path(__file__).parents[2] / "examples" / "fleet"
+EXAMPLE = Path(__file__).parents[2] / "examples" / "trouble"
 KEPT = {"karpenter.sh/do-not-disrupt": "true"}
 NO_DRIFT = {"budgets": [{"nodes": "0", "reasons": ["Drifted"]}]}
 """The ``spec.disruption`` with which Karpenter leaves Drifted nodes alone."""

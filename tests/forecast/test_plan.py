@@ -29,7 +29,7 @@ def plan(*flags: str, text: str = "") -> Result:
         ("--for 8d --all", GOLDEN / "fleet.txt"),
         ("--for 8d --output json", GOLDEN / "fleet.json"),
         ("--for 2d --failure-rate 0.5 --output json", GOLDEN / "failures.json"),
-        ("--for 8d --output svg", ROOT / "docs" / "plan.svg"),
+        ("--for 8d --output svg", GOLDEN / "fleet.svg"),
     ],
 )
 def test_the_example_is_planned_as_recorded(flags: str, file: Path) -> None:
