@@ -214,7 +214,7 @@ cli: chart ## install the noderotation command as build/cli/bin/noderotation, an
 	mkdir build/cli/bin
 	ln -s ../venv/bin/noderotation ../venv/bin/kubectl-noderotation build/cli/bin
 
-image: ## build the image and its SBOM (docs/guides/image.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
+image: ## build the image and its SBOM (docs/guides/production.md explains IMAGE, TAG, ARCH, BASE and BUILDER)
 	release/image build $(ARGS)
 
 push: ## push the image that `make image` built to the repository IMAGE

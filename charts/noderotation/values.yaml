@@ -29,7 +29,7 @@ commonLabels: {}
 # If true, no new rotation starts in the cluster. Rotations in progress continue.
 suspend: false
 
-# The durable history of rotations and nodes (docs/reference/records.md).
+# The durable history of rotations and nodes (docs/guides/history.md).
 history:
   # If false, the hook server writes no RotationRecords. Existing records are kept.
   enabled: true

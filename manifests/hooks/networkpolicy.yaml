@@ -32,7 +32,7 @@ spec:
     - Egress
   ingress:
     # Only Metacontroller may call the hooks. If Metacontroller runs in another namespace, change the name
-    # below (docs/guides/kustomize.md). The kubelet's probes need no rule, because NetworkPolicies do not block them.
+    # below (docs/guides/production.md). The kubelet's probes need no rule, because NetworkPolicies do not block them.
     - from:
         - namespaceSelector:
             matchLabels:

@@ -221,7 +221,7 @@ def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
     if reached:
         fix = "Other calls succeed now. If the Event repeats, fix the cause that it names."
         return warning(message, fix, text)
-    fix = "Fix the cause that the Event names. docs/guides/kustomize.md lists the common causes."
+    fix = "Fix the cause that the Event names. docs/guides/production.md lists the common causes."
     return failed(message, _UNAUTHORIZED_FIX if re.search(r"\b401\b", text) else fix, text)
 
 

@@ -37,7 +37,7 @@ def _readiness(server: Workload | None, namespace: str, name: str) -> Outcome:
     if server is None:
         return failed(
             f"The Deployment {namespace}/{name} does not exist.",
-            "Install it as docs/guides/kustomize.md describes, or pass --namespace if it is in another "
+            "Install it as docs/install.md describes, or pass --namespace if it is in another "
             "namespace.",
         )
     ready, wanted = server.ready_pods, server.manifest["spec"].get("replicas", 1)

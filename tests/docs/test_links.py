@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -35,11 +36,26 @@ def test_the_files_that_a_page_names_are_there(page: Path) -> None:
         assert (ROOT / name).exists(), name
 
 
+def test_the_pages_that_code_and_manifests_name_exist() -> None:
+    folders = "charts crds examples forecast hooks manifests noderotation prerequisites simulator"
+    search = ["grep", "-rIohE", r"(^|[^/])docs/[a-z0-9/-]+\.md(#[a-z0-9-]+)?", "Makefile"]
+    found = subprocess.check_output([*search, *folders.split()], cwd=ROOT, text=True)
+    for page, anchor in re.findall(r"(docs/.*\.md)#?(.*)", found):
+        assert Path(page) in PAGES
+        assert not anchor or anchor in anchors(PAGES[Path(page)]), (page, anchor)
+
+
+def test_no_page_says_to_ignore_a_warning() -> None:
+    advice = r"(?i)(?:\b(?:can|may|safely|to)\s+|[.:]\s+)ignore\s[^.]{0,40}(?:warning|error)"
+    for page, text in PAGES.items():
+        assert not re.findall(advice, text), page
+
+
 def test_the_index_links_every_page_for_users() -> None:
     folders = (Path("docs"), Path("docs/guides"), Path("docs/reference"))
     pages = {str(page.relative_to("docs")) for page in PAGES if page.parent in folders}
     index = PAGES[Path("docs/README.md")]
-    linked = set(re.findall(r"^\| \[.*?\]\(([\w/-]+\.md)", index, re.MULTILINE))
+    linked = set(re.findall(r"\]\(((?:guides/|reference/)?[\w-]+\.md)", index))
     assert linked == pages - {"README.md"}
 
 

@@ -21,7 +21,7 @@ from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 from tests.twin.clusters import DAY, Group, go
 from tests.twin.drawing import draw_cluster, group_of
 
-START = "docs/install.md"
+BY_HAND = "docs/guides/kustomize.md"
 VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
 
 
@@ -41,21 +41,35 @@ def test_the_definition_survives_the_way_through_a_manifest() -> None:
     assert changed_settings(parsed, RECOMMENDED_POLICY) == {}
 
 
-def test_get_started_has_it() -> None:
-    (install,) = blocks(START, "sh", "Install noderotation")
-    (block_drift,) = blocks(START, "sh", "Block Karpenter's drift")
-    (write_policy,) = blocks(START, "sh", "Write a policy")
+@pytest.mark.parametrize("page", ["README.md", "docs/install.md"])
+def test_the_three_commands_install_it(page: str) -> None:
+    commands = "".join(blocks(page, "sh")).replace("\\\n", "")
+    build, install, apply = commands[commands.index("make cli image") :].splitlines()[:3]
+    assert build.startswith("make cli image push")
+    assert install.startswith("helm install noderotation build/chart ")
+    assert install.endswith(",recommended=true,metacontroller.install=true")
+    assert apply == "noderotation suggest --timezone Europe/Berlin --apply"
+
+
+def test_the_policy_of_the_readme_has_it() -> None:
+    (manifest,) = map(yaml.safe_load, blocks("README.md", "yaml"))
+    assert isinstance(parse_policy(manifest), Policy)
+    assert settings_of(manifest["spec"]) == RECOMMENDED_SPEC
+
+
+def test_the_manual_steps_have_it() -> None:
+    (block_drift,) = blocks(BY_HAND, "sh", "Block Karpenter's drift")
+    (write_policy,) = blocks(BY_HAND, "sh", "Write a policy")
     manifest = yaml.safe_load(write_policy.split("END\n")[1])
     assert settings_of(manifest["spec"]) == RECOMMENDED_SPEC
-    assert values_in(install) == VALUES
     assert json.dumps(DRIFT_BUDGET) in block_drift
-    (pause_consolidation,) = blocks(START, "sh", "Pause consolidation")
+    (pause_consolidation,) = blocks(BY_HAND, "sh", "Pause consolidation")
     _, pause = advised_budgets(manifest, pool())["api"]
     assert [each["value"] for each in json.loads(pause_consolidation.split("'")[1])] == [pause]
 
 
-def test_get_started_has_the_max_age_and_the_reserve_of_suggest() -> None:
-    (commands,) = blocks(START, "sh", "Set a maximum age")
+def test_the_manual_steps_have_the_max_age_and_the_reserve_of_suggest() -> None:
+    (commands,) = blocks(BY_HAND, "sh", "Set a maximum age")
     for_policy, for_pools = (json.loads(line.split("'")[1]) for line in commands.splitlines())
     result = suggested(pool(life="720h"))
     assert for_policy["spec"]["maxAge"] == result["policies"][0]["spec"]["maxAge"]
@@ -63,10 +77,13 @@ def test_get_started_has_the_max_age_and_the_reserve_of_suggest() -> None:
 
 
 def test_the_production_guide_ends_with_it() -> None:
-    assert values_in("".join(blocks("docs/guides/day-one.md", "sh"))) == VALUES
+    assert (
+        "--set recommended=true"
+        in blocks("docs/guides/production.md", "sh", "4. Enable one NodePool")[0]
+    )
 
 
-@pytest.mark.parametrize("page", ["guides/eks.md", "guides/aks.md"])
+@pytest.mark.parametrize("page", ["guides/eks.md", "guides/production.md"])
 def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) -> None:
     text = (ROOT / "docs" / page).read_text()
     assert "(../install.md#the-recommended-set-up)" in text

@@ -81,7 +81,8 @@ def test_the_page_says_that_events_expire() -> None:
 
 def test_the_guide_to_the_graceful_drain_names_the_cases_that_it_cannot_protect() -> None:
     text = " ".join((ROOT / "docs" / "guides/drain.md").read_text().split())
-    assert "the replacement Pod may be scheduled on the node that is being drained" in text
+    needs = " ".join((ROOT / "docs" / "guides/applications.md").read_text().split())
+    assert "the replacement Pod may be scheduled on the node that is being drained" in needs
     assert "Pods on a spot node that is being interrupted" in text
 
 

@@ -11,14 +11,14 @@ from click.testing import CliRunner
 
 from noderotation.commands.main import group
 from tests.cluster.kubeconfigs import kubeconfig
-from tests.docs.pages import ROOT
+from tests.docs.pages import ROOT, section
 from tests.forecast.served import serving
 
 
 def test_the_commands_of_the_guide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
     monkeypatch.setenv("COLUMNS", "80")
-    page = Path("docs/guides/security-patch.md").read_text()
+    page = section(Path("docs/guides/karpenter.md").read_text(), "Roll out a security patch")
     with serving(yaml.safe_load_all(Path("examples/patch/cluster.yaml").read_text())) as server:
         flags = ["--kubeconfig", kubeconfig(tmp_path, server.url, {})]
         commands = re.findall(r"^noderotation (.*)", page, re.MULTILINE)

@@ -1,6 +1,6 @@
 """All faults stop at a random moment, and nobody runs a command. Every due node is then rotated in time.
 
-``docs/guides/move-first.md`` states the bound. ``NODEROTATION_SEEDS=17`` or ``1-50`` selects other clusters.
+``docs/reference/safety.md`` states the bound. ``NODEROTATION_SEEDS=17`` or ``1-50`` selects other clusters.
 """
 
 from __future__ import annotations

@@ -1,0 +1,41 @@
+"""The five pages that every user reads stay short, and explain their terms."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import PAGES
+from tests.monitoring_files import ALERTS, RUNBOOK
+
+FOUR_PAGES = "".join(
+    PAGES[Path(f"docs/{name}.md")] for name in ("evaluate", "install", "how-it-works", "operate")
+)
+WORDS_PER_MINUTE = 205
+TERMS = "placeholder|successor|canary|soak|reserve|overdue|last chance|graceful drain|exclusion|halt|hold"
+
+
+def count_words(text: str) -> int:
+    """Count the words of prose and commands, but not the bars of tables."""
+    return sum(1 for word in text.split() if re.search(r"\w", word))
+
+
+def test_the_five_pages_take_twenty_minutes() -> None:
+    critical = [name for name, rule in ALERTS.items() if rule["labels"]["severity"] == "critical"]
+    sections = [RUNBOOK.split(f"## {name}\n")[1].split("\n##")[0] for name in critical]
+    assert count_words(FOUR_PAGES) <= 3200
+    assert count_words(FOUR_PAGES + "".join(sections)) <= 20 * WORDS_PER_MINUTE
+
+
+@pytest.mark.parametrize("term", TERMS.split("|"))
+def test_the_first_use_of_a_term_is_its_definition(term: str) -> None:
+    prose = " ".join(re.sub(r"(?m)^#.*", "", FOUR_PAGES).split())
+    after_first_use = re.split(rf"\b{term}", prose, maxsplit=1)[1]
+    # A definition has the term in italics, or as the bold title of a paragraph.
+    assert after_first_use.startswith(("*", ".**"))
+
+
+def test_the_pages_need_no_term_that_only_the_reference_explains() -> None:
+    assert re.findall(r"\b(?:scout|lane|revision|freeze|hook server|proven)", FOUR_PAGES) == []
