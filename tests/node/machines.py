@@ -42,6 +42,7 @@ KUBELET: Object = {
     "enforceNodeAllocatable": [],
     "oomScoreAdj": 0,
     "resolvConf": "",
+    "clusterDNS": [layout.ADDRESS],
     "volumePluginDir": "/var/lib/kubelet/volume-plugins",
     # The scheduler and Karpenter must see a node with two CPUs on a larger machine too.
     "systemReserved": {"cpu": str(max(0, (os.cpu_count() or 0) - 2))},

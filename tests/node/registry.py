@@ -61,13 +61,16 @@ class Registry:
             "pause": (layout.folder() / layout.SLEEPER).read_bytes(),
             "data": name.encode() + b"".join(random.randbytes(MEGABYTE) for _ in range(megabytes)),
         }
-        self._push_files(name, files, ["/pause", *arguments])
+        self.push_files(name, files, ["/pause", *arguments])
 
     def push_program(self, name: str, program: Path) -> None:
         """Push ``name:1``, which has only this statically linked program."""
-        self._push_files(name, {name: program.read_bytes()}, [f"/{name}"])
+        self.push_files(name, {name: program.read_bytes()}, [f"/{name}"])
 
-    def _push_files(self, name: str, files: dict[str, bytes], entrypoint: list[str]) -> None:
+    def push_files(
+        self, name: str, files: dict[str, bytes], entrypoint: list[str], tag: str = "1"
+    ) -> None:
+        """Push an image that has only these files."""
         layer = self._push_blob(name, _archive(files)) | {"mediaType": f"{OCI}.layer.v1.tar"}
         settings = {
             "os": "linux",
@@ -78,7 +81,7 @@ class Registry:
         config = self._push_blob(name, json.dumps(settings).encode())
         config["mediaType"] = f"{OCI}.config.v1+json"
         manifest = {"schemaVersion": 2, "mediaType": MANIFEST, "config": config, "layers": [layer]}
-        self._push_manifest(name, manifest)
+        self._push_manifest(name, manifest, tag)
 
     def push_variants(self, name: str, count: int) -> list[str]:
         """Push ``count`` images that share the sleeper's layer, and return their ``latest`` tags."""
@@ -130,8 +133,8 @@ class Registry:
         _call("PUT", f"{upload}&digest={digest}", content, "application/octet-stream")
         return {"digest": digest, "size": len(content)}
 
-    def _push_manifest(self, name: str, manifest: Object) -> None:
-        _call("PUT", f"{self._url(name)}/manifests/1", json.dumps(manifest).encode())
+    def _push_manifest(self, name: str, manifest: Object, tag: str = "1") -> None:
+        _call("PUT", f"{self._url(name)}/manifests/{tag}", json.dumps(manifest).encode())
 
 
 @contextmanager

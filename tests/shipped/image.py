@@ -41,14 +41,19 @@ def build(folder: Path) -> Image:
     )
 
 
-def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
-    """Build the image, and return the buildah command for the store in ``folder`` and the image's name."""
-    architecture = output("dpkg", "--print-architecture")
+def store_variables(folder: Path) -> tuple[str, ...]:
+    """Create a store of images in ``folder``, and return the variables that make buildah use it."""
     store = folder / "storage.conf"
     store.write_text(
         f'[storage]\ndriver = "vfs"\ngraphroot = "{folder}/store"\nrunroot = "{folder}/run"\n'
     )
-    env = ("env", f"CONTAINERS_STORAGE_CONF={store}", "BUILDAH_ISOLATION=chroot")
+    return f"CONTAINERS_STORAGE_CONF={store}", "BUILDAH_ISOLATION=chroot"
+
+
+def build_in_store(folder: Path) -> tuple[tuple[str, ...], str]:
+    """Build the image, and return the buildah command for the store in ``folder`` and the image's name."""
+    architecture = output("dpkg", "--print-architecture")
+    env = ("env", *store_variables(folder))
     empty = output(*env, "buildah", "from", "scratch")
     output(*env, "buildah", "add", empty, _base(folder), "/")
     output(*env, "buildah", "commit", "--rm", empty, BASE)

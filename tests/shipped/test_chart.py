@@ -57,6 +57,7 @@ def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str
         ("", {}),
         ("monitoring", {"monitoring": ON}),
         ("move-first", {"moveFirst": ON}),
+        ("recommended", {"recommended": True, "drain": {}}),
         ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
         ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
     ],
@@ -476,3 +477,44 @@ def test_what_others_bring_is_left_out(shell: Shell) -> None:
 def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str) -> None:
     with pytest.raises(Failed, match=said):
         render(shell, values)
+
+
+def test_recommended_stands_for_three_values(shell: Shell) -> None:
+    fixed = {"token": {"create": False}}
+    parts = {"moveFirst": ON, "drain": {**ON, "protectLastReplica": True}}
+    assert render(shell, fixed | {"recommended": True}) == render(shell, fixed | parts)
+
+
+def test_without_a_cluster_metacontroller_needs_no_hooks_and_its_crds_are_never_pruned(
+    shell: Shell,
+) -> None:
+    found = render(shell, {"metacontroller": {"install": True, "namespace": "engine"}})
+    assert "helm.sh/hook" not in str(found)
+    crds = [each for name, each in found.items() if name.endswith(".metacontroller.k8s.io")]
+    ours = found["CustomResourceDefinition/rotationpolicies.noderotation.io"]
+    assert len(crds) == 3
+    for crd in crds:
+        assert crd["metadata"]["annotations"].items() >= ours["metadata"]["annotations"].items()
+    assert found["StatefulSet/metacontroller"]["metadata"]["namespace"] == "engine"
+    for kind in ("RoleBinding", "ClusterRoleBinding"):
+        assert found[f"{kind}/noderotation-metacontroller"]["subjects"][0]["namespace"] == "engine"
+
+
+def test_the_chart_and_the_kustomization_install_the_same_metacontroller(shell: Shell) -> None:
+    found = render(shell, {"metacontroller": {"install": True}})
+    (container,) = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]["containers"]
+    text = shell.run("cat prerequisites/metacontroller/kustomization.yaml")
+    assert f"?ref={container['image'].partition(':')[2]}\n" in text
+    assert container["args"] == re.findall(r"value: (--.*)", text)
+
+
+def test_every_alert_links_to_the_users_copy_of_the_runbook(shell: Shell) -> None:
+    address = "https://git.example.com/noderotation/docs/runbook.md"
+    found = render(shell, {"monitoring": {**ON, "runbookUrl": address}})
+    (rules,) = (each for each in found.values() if each["kind"] == "PrometheusRule")
+    alerts = [e for group in rules["spec"]["groups"] for e in group["rules"] if "alert" in e]
+    assert alerts
+    for alert in alerts:
+        assert alert["annotations"]["runbook_url"] == f"{address}#{alert['alert'].lower()}"
+    with pytest.raises(Failed, match='runbookUrl is "wiki/runbook"'):
+        render(shell, {"monitoring": {**ON, "runbookUrl": "wiki/runbook"}})

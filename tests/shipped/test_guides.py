@@ -16,10 +16,9 @@ from tests.e2e.world import World
 from tests.shipped.cluster import furnish
 from tests.shipped.kubelet import Kubelet
 from tests.shipped.shell import Shell, blocks
-from tests.shipped.test_new_user import LONGEST, START, UPGRADE, await_kinds
+from tests.shipped.test_new_user import LONGEST, PRODUCTION, START, UPGRADE
 from tests.support.waiting import wait_until
 
-GUIDE = "docs/guides/day-one.md"
 NOON, NIGHT = 12, 3
 PATIENCE = 25.0
 """Karpenter looks for nodes to disrupt every ten seconds, and begins with drift without further checks."""
@@ -102,15 +101,12 @@ class Reader:
 
 
 @pytest.fixture(scope="module")
-def pools(plane: ControlPlane, kubelet: Kubelet, user: Shell) -> list[World]:
+def pools(plane: ControlPlane, kubelet: Kubelet) -> list[World]:
     del kubelet
-    made = [
+    return [
         furnish(plane, 2, expireAfter="Never", terminationGracePeriod=None),
         furnish(plane, 1, "web", terminationGracePeriod=None),
     ]
-    user.follow(START, "Install Metacontroller")
-    await_kinds(user)
-    return made
 
 
 @pytest.fixture
@@ -125,11 +121,11 @@ def reader(user: Shell, pools: list[World]) -> Iterator[Reader]:
 
 def test_the_production_guide(reader: Reader) -> None:
     old = reader.claims()
-    summary = reader.follow(GUIDE, "1. Write a policy")
+    summary = reader.follow(PRODUCTION, "1. Write a policy")
     assert reader.run_steps(summary, "Required")
-    reader.follow(GUIDE, "3. Do a dry run")
+    reader.follow(PRODUCTION, "3. Do a dry run")
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
-    assert "OutsideWindow" in reader.follow(GUIDE, "4. Enable one NodePool")
+    assert "OutsideWindow" in reader.follow(PRODUCTION, "4. Enable one NodePool")
     assert reader.run_steps(summary, "Optional") == 1
 
     summary = reader.user.run(
@@ -141,11 +137,11 @@ def test_the_production_guide(reader: Reader) -> None:
     reader.verify_that_drift_waits_for_the_night(old)
 
 
-def test_get_started(reader: Reader) -> None:
+def test_the_install_page(reader: Reader) -> None:
     old = reader.claims()
-    headings = "Install noderotation", "Block Karpenter's drift", "Write a policy"
-    for heading in (*headings, "Verify the installation"):
-        reader.follow(START, heading)
+    _, install, suggest = (block.strip() for block in blocks(START, "sh", "Install"))
+    reader.user.run(f"{install} --set metacontroller.readsSecrets=false")
+    reader.user.run(f"{suggest.replace('Europe/Berlin', zone_at(NOON))} --yes")
     for pool in reader.pools:
         pool.amend_template(terminationGracePeriod="2h")
     reader.verify_that_drift_waits_for_the_night(old)

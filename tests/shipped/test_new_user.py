@@ -21,8 +21,9 @@ from tests.shipped.kubelet import ENGINE, Kubelet
 from tests.shipped.shell import PAGES, Failed, Shell, blocks
 from tests.support.waiting import wait_until
 
-START, HELM, INSTALL = "docs/install.md", "docs/guides/helm.md", "docs/guides/kustomize.md"
+START, HELM, KUSTOMIZE = "docs/install.md", "docs/guides/helm.md", "docs/guides/kustomize.md"
 SECURITY, UPGRADE = "docs/reference/security.md", "docs/guides/upgrade.md"
+PRODUCTION = "docs/guides/production.md"
 AS_ENGINE = "--as system:serviceaccount:metacontroller:metacontroller"
 LONGEST = 180.0
 POLICY = "rotpol/nightly"
@@ -67,13 +68,13 @@ class Trial:
         return bool(quota.get("status", {}).get("hard"))
 
     def configure(self) -> None:
-        """Follow Get started, and verify the disruption budgets."""
+        """Configure the NodePool by hand, and verify the disruption budgets."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
-        self.user.follow(START, "Block Karpenter's drift")
-        self.user.follow(START, "Write a policy")
+        self.user.follow(KUSTOMIZE, "Block Karpenter's drift")
+        self.user.follow(KUSTOMIZE, "Write a policy")
         assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, DRIFT_BUDGET]
-        self.user.follow(START, "Pause consolidation")
+        self.user.follow(KUSTOMIZE, "Pause consolidation")
         assert self.world.pool()["spec"]["disruption"]["budgets"][-1]["reasons"] == [
             "Underutilized"
         ]
@@ -86,7 +87,8 @@ class Trial:
         # The only node is new, so its move would wait for the canary's whole soak.
         quick = json.dumps({"spec": {"safety": {"canarySoak": "5s"}}})
         self.user.run(f"kubectl patch {POLICY} --type=merge --patch '{quick}'")
-        self.user.follow(START, "See a rotation now")
+        (rotate,) = blocks(START, "sh", "See a rotation now")
+        self.user.run(rotate.replace(" --now", " --now --yes"))
         wait_until("a cordon", lambda: "unschedulable" in self.world.node_of(old)["spec"], LONGEST)
         return old
 
@@ -104,7 +106,7 @@ def await_kinds(user: Shell) -> None:
 
 @pytest.fixture(scope="module")
 def trial(kubelet: Kubelet, user: Shell, world: World) -> Trial:
-    user.follow(START, "Install Metacontroller")
+    user.follow(KUSTOMIZE, "Install Metacontroller")
     await_kinds(user)
     return Trial(user, world, kubelet)
 
@@ -113,7 +115,7 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(
     trial: Trial, plane: ControlPlane
 ) -> None:
     user, world = trial.user, trial.world
-    install = blocks(START, "sh", "Install noderotation")[0].strip()
+    install = blocks(START, "sh", "Install")[1].strip()
     policies = {"policies": yaml.safe_load(*blocks(HELM, "yaml", "Values"))["policies"]}
     user.run("cat >values.yaml", yaml.safe_dump(policies))
     with pytest.raises(Failed, match="Install with --set policies=null"):
@@ -155,7 +157,7 @@ def verify_graceful_drain(user: Shell) -> None:
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": PROBE_POD}}
     probe = f"kubectl create --raw '{path}' -f - 2>&1 || true", json.dumps(eviction)
     wait_until("the webhook answers", lambda: PROBE_ANSWER in user.run(*probe), LONGEST)
-    (commands,) = blocks(INSTALL, "sh", "Does the graceful drain work?")
+    (commands,) = blocks(KUSTOMIZE, "sh", "Does the graceful drain work?")
     assert "is delayed while a rolling restart" in user.run(f"set +e; exec 2>&1; {commands}")
 
 
@@ -179,7 +181,7 @@ def verify_by_doctor(user: Shell, plane: ControlPlane) -> None:
         "kubectl create clusterrolebinding doctor --clusterrole=doctor --serviceaccount=default:doctor"
     )
     config = plane.credentials.kubeconfig_of("doctor", user.run("kubectl create token doctor"))
-    (command,) = blocks(START, "sh", "Verify the installation")
+    (command,) = blocks(KUSTOMIZE, "sh", "Verify the installation")
     report = json.loads(user.run(f"KUBECONFIG={config} {command.strip()} --output json || true"))
     checks = {one["check"]: one["status"] for one in report["checks"]}
     assert checks.keys() >= {"eviction-webhook", "policy-status", "nodeclaim-delete"}
@@ -219,9 +221,11 @@ def upgrade_and_roll_back(user: Shell) -> None:
     state = f"kubectl get {CRD} -o jsonpath={{.spec.names.shortNames}}; kubectl get rotpol -o name"
     first, before = user.run(credentials), user.run(state)
     assert all(key in first for key in ('"token"', '"tls.key"'))
-    user.run("sed -i 's/shortNames: .rotpol/&, newer/' crds/rotationpolicies.yaml")
+    user.run("sed -i 's/shortNames: .rotpol/&, newer/' crds/rotationpolicies.yaml; make chart")
     (upgrade,) = blocks(UPGRADE, "sh", "Upgrade with Helm")
-    user.run(f"{upgrade.strip()} -f values.yaml --set image.tag=newer; git checkout crds")
+    user.run(
+        f"{upgrade.strip()} -f values.yaml --set image.tag=newer; git checkout crds; make chart"
+    )
     assert all(word in user.run(state) for word in ("newer", "/batch"))
     assert user.run(credentials) == first
     user.follow(UPGRADE, "Rolling back")
@@ -235,14 +239,14 @@ def test_metacontroller_is_no_administrator(trial: Trial) -> None:
 
 def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
-    user.follow(INSTALL, "With kustomize")
-    user.follow(INSTALL, "Allowing evictions")
-    user.follow(INSTALL, "Does it work?")
+    user.follow(KUSTOMIZE, "With kustomize")
+    user.follow(KUSTOMIZE, "Allowing evictions")
+    user.follow(PRODUCTION, "Does it work?")
     trial.configure()
     old = trial.begin()
     user.follow(UPGRADE, "Upgrade with kustomize")
     take_secret_access_away(trial)
-    user.follow(START, "Stop it")
+    user.follow(KUSTOMIZE, "Stop it")
     wait_until("the rollback", lambda: not trial.anchor(), LONGEST)
     assert trial.world.claims() == [old]
     assert "unschedulable" not in trial.world.node_of(old)["spec"]

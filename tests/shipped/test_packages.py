@@ -81,7 +81,7 @@ def test_the_documented_path_adds_our_commands_and_hides_no_other(shell: Shell) 
     (line,) = (
         one
         for one in (shell.folder / "README.md").read_text().splitlines()
-        if one.startswith("make cli")
+        if one.startswith("make cli &&")
     )
     said = shell.run(f"{line}\nls build/cli/bin; cd /; kubectl noderotation version").splitlines()
     assert said[-3:] == ["kubectl-noderotation", "noderotation", f"kubectl noderotation {VERSION}"]

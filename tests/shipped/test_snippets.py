@@ -14,9 +14,11 @@ import click
 import pytest
 import yaml
 
+from hooks.names import EVICTION_ROLE
 from noderotation.commands.main import group
 from tests.shipped.image import NAME
 from tests.shipped.shell import PAGES, VERSION, Shell, blocks, output
+from tests.shipped.test_chart import by_name
 
 
 def commands(script: str) -> Iterator[list[str]]:
@@ -49,11 +51,18 @@ def test_programs_know_the_commands_and_flags_of_a_page(shell: Shell, page: str)
                 pass
 
 
+def assert_recommended(rendered: str) -> None:
+    found = by_name(rendered)
+    assert f"ClusterRoleBinding/{EVICTION_ROLE}" in found
+    assert "ValidatingWebhookConfiguration/graceful-drain" in found
+    assert found["ConfigMap/noderotation-drain"]["data"]["protectLastReplica"] == "true"
+
+
 def test_the_remote_base_is_the_manifests(shell: Shell) -> None:
     (given,) = blocks("docs/guides/gitops.md", "yaml", "A remote base")
     given = re.sub(r"ref=\S+", f"ref=v{VERSION}", given)
     remote = shell.run("mkdir far; cat >far/kustomization.yaml; kubectl kustomize far", given)
-    local = shell.run("kubectl kustomize manifests")
+    local = shell.run("kubectl kustomize manifests/overlays/recommended")
     assert remote == local.replace("image: noderotation-hooks", f"image: {NAME}")
 
 
@@ -61,12 +70,14 @@ def test_argo_cd_s_application_renders_the_same_each_time(shell: Shell) -> None:
     source = yaml.safe_load(blocks("docs/guides/gitops.md", "yaml", "Argo CD")[0])["spec"]["source"]
     render = f"helm template {source['path']} -f -", yaml.safe_dump(source["helm"]["valuesObject"])
     assert shell.run(*render) == shell.run(*render)
+    assert_recommended(shell.run(*render))
 
 
 def test_flux_finds_its_path_and_image(shell: Shell) -> None:
     ours, policies = yaml.safe_load_all(blocks("docs/guides/gitops.md", "yaml", "Flux")[0])
     (image,) = ours["spec"]["images"]
     assert f"image: {image['name']}:" in shell.run(f"kubectl kustomize {ours['spec']['path']}")
+    assert_recommended(shell.run(f"kubectl kustomize {ours['spec']['path']}"))
     assert policies["spec"]["dependsOn"] == [{"name": ours["metadata"]["name"]}]
 
 

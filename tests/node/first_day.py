@@ -1,0 +1,140 @@
+"""Follows docs/install.md from an empty cluster to a rotation, and then removes noderotation.
+
+The chart runs the real Metacontroller in a real Pod. That needs a control plane of its own, so only
+``make e2e-install`` collects this file. The tests have no network, so ``make cli`` and ``make image`` have
+already run.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from simulator.verdict.queries import anchors, is_ready
+from tests.e2e.api import Api
+from tests.e2e.control_plane import ControlPlane
+from tests.e2e.programs import metacontroller, programs
+from tests.manifest_files import ROOT
+from tests.node import layout, needs
+from tests.node.dns import serving_names
+from tests.node.pool import PATIENCE
+from tests.node.registry import Registry
+from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
+from tests.shipped.image import NAME, store_variables
+from tests.shipped.shell import VERSION, Shell, blocks, output
+from tests.shipped.test_guides import NOON, zone_at
+from tests.support.waiting import wait_until
+
+PAGE = "docs/install.md"
+POOL = "api"
+CANARY_SOAK = 300.0
+
+
+@pytest.fixture
+def user(plane: ControlPlane, tmp_path: Path) -> Iterator[Shell]:
+    (tmp_path / "kubectl").symlink_to(programs()["kubectl"])
+    (tmp_path / "helm").symlink_to(str(needs.helm()))
+    variables = (f"PATH={tmp_path}:{os.environ['PATH']}", f"KUBECONFIG={plane.kubeconfig}")
+    with serving_names(plane.api):
+        yield Shell(ROOT, (*variables, *store_variables(tmp_path)))
+
+
+def push_metacontroller(registry: Registry) -> str:
+    """Push an image that has the real program at its usual path, and return the image's name."""
+    program = metacontroller()
+    assert program, "Set METACONTROLLER to the real Metacontroller."
+    libraries = re.findall(r"/\S+", output("sh", "-c", 'ldd "$0" || true', program))
+    files = {path.lstrip("/"): Path(path).read_bytes() for path in libraries}
+    files["usr/bin/metacontroller"] = program.read_bytes()
+    registry.push_files("metacontroller", files, [], tag="v4.17.2")
+    return f"{registry.fast}/metacontroller:v4.17.2"
+
+
+def create_nodepool(api: Api, registry: Registry) -> None:
+    """Create a NodePool with Karpenter's default disruption settings, and a single replica on its node."""
+    pool = node_pool(POOL, Shape(cpu="2"))
+    del pool["spec"]["disruption"]
+    app = lodgers(POOL, "app", "100m")
+    app["spec"]["template"]["spec"]["containers"][0]["image"] = f"{registry.fast}/pause:1"
+    api.apply_objects(node_class(POOL), pool, app)
+    wait_until("the app runs", lambda: bool(hosts(api)), PATIENCE)
+
+
+def hosts(api: Api) -> set[str]:
+    pods = api.find("Pod", labelSelector=f"app={POOL}-app")
+    serving = (e for e in pods if is_ready(e) and "deletionTimestamp" not in e["metadata"])
+    return {pod["spec"]["nodeName"] for pod in serving}
+
+
+def claims(api: Api) -> set[str]:
+    return {claim["metadata"]["name"] for claim in api.find("NodeClaim")}
+
+
+def generations(api: Api) -> list[int]:
+    objects = (*api.find("NodePool"), *api.find("RotationPolicy"))
+    return [each["metadata"]["generation"] for each in objects]
+
+
+def test_three_commands_a_rotation_and_the_removal(
+    plane: ControlPlane, registry: Registry, user: Shell
+) -> None:
+    api = plane.api
+    create_nodepool(api, registry)
+    budgets = api.get("NodePool", POOL)["spec"]["disruption"]["budgets"]
+    build, install, suggest = (block.strip() for block in blocks(PAGE, "sh", "Install"))
+    export, make = build.replace(NAME, f"{registry.fast}/pushed").splitlines()
+
+    def run(commands: str) -> str:
+        text = user.run(f"exec 2>&1; {export}\n{commands}")
+        print(f"$ {commands}\n{text}")
+        return text
+
+    architecture = output("dpkg", "--print-architecture")
+    built = f"cd {layout.folder()} && buildah pull --quiet oci:{layout.HOOKS_IMAGE}"
+    run(f'buildah tag "$({built})" "$IMAGE:{VERSION}-{architecture}"')
+    assert make == "make cli image push"
+    run(f"make push BUILDER=buildah ARCH={architecture} ARGS=--tls-verify=false")
+    mirrors = f"--set placeholderImage={registry.fast}/pause:1"
+    mirrors += f",metacontroller.image={push_metacontroller(registry)}"
+    assert run(f"{install} {mirrors}").startswith("NAME: noderotation"), "Helm prints no warning"
+
+    suggest = suggest.replace("Europe/Berlin", zone_at(NOON)) + " --yes"
+    run(suggest)
+    checks = json.loads(user.run(f"{export}; noderotation doctor --output json"))["checks"]
+    assert [each for each in checks if each["status"] != "passed"] == []
+    applied = generations(api)
+    run(suggest)
+    assert generations(api) == applied
+
+    old = claims(api)
+    (rotate,) = blocks(PAGE, "sh", "See a rotation now")
+    run(rotate.replace(" --now", " --now --yes"))
+
+    def is_rotated() -> bool:
+        assert hosts(api), "the app always has a Ready Pod"
+        return claims(api).isdisjoint(old) and not anchors(api.get("NodePool", POOL))
+
+    wait_until("the node is rotated", is_rotated, CANARY_SOAK + PATIENCE)
+    assert (
+        "noderotation.io/last-rotation-at" in api.get("NodePool", POOL)["metadata"]["annotations"]
+    )
+    run("noderotation status")
+
+    drifted = claims(api)
+    api.patch("NodePool", POOL, {"spec": {"template": {"metadata": {"labels": {"new": "yes"}}}}})
+    run("kubectl wait nodeclaims --all --for=condition=Drifted --timeout=2m")
+    uninstall, sweep = blocks(PAGE, "sh", "Remove")[0].splitlines()
+    run(uninstall)
+    assert claims(api) == drifted
+    run(sweep)
+    assert api.get("NodePool", POOL)["spec"]["disruption"]["budgets"] == budgets
+    wait_until("Karpenter replaces the node", lambda: claims(api).isdisjoint(drifted), PATIENCE)
+    wait_until("the app runs again", lambda: bool(hosts(api)), PATIENCE)
+    assert (
+        run("kubectl get decoratorcontrollers,compositecontrollers,statefulsets -A -o name") == ""
+    )
