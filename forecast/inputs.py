@@ -67,6 +67,8 @@ class Inputs:
     """The problems found in RotationPolicy manifests, as pairs of the policy's name and a finding."""
     policy_manifests: tuple[Mapping[str, Any], ...] = ()
     """The RotationPolicies as they were read, with the parts that have no effect on rotations."""
+    pool_manifests: tuple[Mapping[str, Any], ...] = ()
+    """The NodePools as they were read."""
     node_pool_labels: tuple[str, ...] = ()
     """The NodePool of each Node in the files, which shows whether NodeClaims are missing."""
 

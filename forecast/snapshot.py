@@ -8,6 +8,7 @@ from datetime import datetime
 
 from forecast.inputs import Inputs, as_drifted
 from forecast.model.fleet import Fleet
+from forecast.release import Release
 from hooks.rotation.model.policy import Policy
 
 
@@ -22,6 +23,8 @@ class Snapshot:
     # The latest timestamp in the objects, which shows roughly when a dump was taken. None if the objects
     # have no valid timestamp.
     newest: datetime | None
+    # How noderotation is installed. None if the objects lack the Deployment of its hook server.
+    release: Release | None = None
 
     def with_drift(self, names: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""

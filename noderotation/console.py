@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from typing import IO, Final
@@ -85,6 +85,12 @@ def print_text(text: str, *, err: bool = False) -> None:
     """Print text for a person to read. Escape control codes, and wrap each line that is too wide."""
     lines = map(printable, text.split("\n"))
     click.echo("\n".join(fit_lines(lines, terminal_width(err=err))), err=err)
+
+
+def print_verbatim(lines: Iterable[str]) -> None:
+    """Print lines that the user may copy, such as YAML. Escape control codes, but wrap nothing."""
+    for line in lines:
+        click.echo(printable(line))
 
 
 def print_note(text: str) -> None:

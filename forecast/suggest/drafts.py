@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import count
 
-from forecast.suggest.needs import NAME, Needs, is_usable, suits
+from forecast.suggest.needs import NAME, Needs, is_suggested, is_usable, suits
 from forecast.suggest.selectors import POLICY_LABEL, selector_for, winning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
@@ -71,7 +71,10 @@ def draft_policies(
     pools = [*(each.pool for each in needs), *changed_pools(needs, added)]
     drafts = [group for group in groups if kept.get(group.policy.name) is group]
     for draft in added:
-        rivals.append(winning(draft.policy.selector, rivals, pools))
+        selector = draft.policy.selector
+        # The policy for all other NodePools is meant to lose against the specific ones.
+        is_catch_all = selector == Selector() and _has_only_specific_suggestions(needs)
+        rivals.append(selector if is_catch_all else winning(selector, rivals, pools))
         drafts.append(replace(draft, policy=replace(draft.policy, selector=rivals[-1])))
     return drafts
 
@@ -108,19 +111,30 @@ def _new_policies(
         name = _free_name(f"{NAME}-recreate" if group.policy.recreate else NAME, taken | labelled)
         taken = taken | {name}
         is_general = group is groups[0] and not group.policy.recreate
-        selector = (
-            _general_selector(group, groups[1:], needs, now)
-            if is_general and not any(each.current or each.is_skipped for each in needs)
-            else _exact_selector(group, needs)
-        ) or Selector(((POLICY_LABEL, name),))
+        selector = _exact_selector(group, needs)
+        if is_general and not any(each.is_skipped for each in needs):
+            general = _general_selector(group, groups[1:], needs, now)
+            is_first_run = not any(each.current for each in needs)
+            completes_run = group.origin is None and _has_only_specific_suggestions(needs)
+            if is_first_run or (completes_run and general == Selector()):
+                selector = general
+        selector = selector or Selector(((POLICY_LABEL, name),))
         yield replace(group, policy=replace(group.policy, name=name, selector=selector))
+
+
+def _has_only_specific_suggestions(needs: Sequence[Needs]) -> bool:
+    """Return whether some NodePools have no policy, and all others have one from an earlier run."""
+    selected = [each for each in needs if each.governance.names]
+    if len(selected) == len(needs):
+        return False
+    return all(each.current and is_suggested(each.current.name) for each in selected)
 
 
 def _general_selector(
     group: Draft, special: Sequence[Draft], needs: Sequence[Needs], now: datetime
 ) -> Selector | None:
     """Return a selector that may also match future NodePools, and those for which another policy wins."""
-    allowed = set(group.names)
+    allowed = {*group.names, *(each.pool.name for each in needs if each.current)}
     for other in special:
         wins = _exact_selector(other, needs) is not None
         allowed |= {e.pool.name for e in other.members if wins or suits(group.policy, e.pool, now)}

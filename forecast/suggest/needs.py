@@ -23,7 +23,6 @@ from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Window
-from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
 from hooks.rotation.policy.max_age import allows_expire_after, recommended_reserve
@@ -57,6 +56,8 @@ class Request:
     pools: Collection[str] = ()
     """The NodePools to write policies for. If this is empty, all NodePools get one."""
     skipped_pools: Collection[str] = ()
+    apply: bool = False
+    """Whether the changes are made at once, so that the installation stays as it is."""
 
     @property
     def assumed(self) -> Assumptions:
@@ -189,20 +190,6 @@ def needs_of(
         needs = replace(needs, changed=pool)
     needs = _with_max_age(needs, request, now)
     return replace(needs, fallback=only_drift if only_drift.is_changed else None)
-
-
-def sharing_successor_pools(needs: Sequence[Needs]) -> list[Needs]:
-    """Return the needs with ``surge.successorNodePools`` for each NodePool where that saves a policy."""
-    wanted = {each.policy for each in needs}
-    shared = []
-    for each in needs:
-        policy = each.policy
-        if policy is not None and policy.successor_pools is None and not each.left_out:
-            choosing = replace(policy, successor_pools=Selector())
-            if choosing in wanted:
-                policy = choosing
-        shared.append(replace(each, policy=policy))
-    return shared
 
 
 def _with_max_age(needs: Needs, request: Request, now: datetime) -> Needs:

@@ -14,6 +14,7 @@ from typing import Final
 from forecast.model.fleet import Fleet
 from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for, without_drift_block
 from forecast.suggest.budgets import Budgets
+from forecast.suggest.grace_period import offers_grace_period
 from forecast.suggest.needs import GIB, Needs, Request, disruption_of, longer_expire_after
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
@@ -135,8 +136,8 @@ def _label(needs: Needs, changed: Fleet) -> PoolChange | None:
     )
 
 
-def _limit_drains(needs: Needs, _: Fleet) -> PoolChange | None:
-    if not needs.can_change_template or needs.pool.termination_grace_period is not None:
+def _limit_drains(needs: Needs, changed: Fleet) -> PoolChange | None:
+    if not offers_grace_period(needs, changed):
         return None
     purpose = (
         f"Let future drains force-delete Pods after {_GRACE} instead of hanging ({Code.TGP_UNSET})."

@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import Final, Literal
 
 from forecast.recommended import CHART_VALUES
+from forecast.release import INSTALL_COMMAND, Release
 from forecast.suggest.pool_changes import (
     ADD_RESERVE,
     BLOCK_AND_PAUSE,
@@ -32,20 +33,30 @@ class Step:
     helm_values: Mapping[str, object] = field(default_factory=dict)
 
 
-def steps_of(changes: Sequence[PoolChange], *, installs: bool, applies: bool) -> list[Step]:
+def steps_of(changes: Sequence[PoolChange], install: Step | None, *, applies: bool) -> list[Step]:
     """Return the steps for the ordered ``changes``, the Helm values and the policies, where they are needed.
 
     The optional changes drift nodes, so they wait until drift is blocked and a policy rotates those nodes.
     """
     steps = _pool_steps(change for change in changes if change.required)
-    if installs:
-        values = ",".join(f"{key}={str(value).lower()}" for key, value in CHART_VALUES.items())
-        message = f"Install or upgrade the Helm chart with --set {values}"
-        steps.append(Step("install", message, helm_values=CHART_VALUES))
+    if install is not None:
+        steps.append(install)
     if applies:
         command = f"kubectl apply -f {POLICY_FILE}"
         steps.append(Step("applyPolicies", "Apply the policies", (command,)))
     return steps + _pool_steps(change for change in changes if not change.required)
+
+
+def install_step(release: Release | None) -> Step:
+    """Return the step that installs the recommended set-up, or that adds it to the existing installation."""
+    values: dict[str, object] = {"recommended": True, **CHART_VALUES}
+    if release is None:
+        return Step("install", "Install noderotation", (INSTALL_COMMAND,), helm_values=values)
+    flags = "recommended=true"
+    message = "Turn on the recommended set-up, unless you have done so"
+    if command := release.upgrade_command(flags):
+        return Step("install", message, (command,), helm_values=values)
+    return Step("install", f"{message}. Its chart value is {flags}", helm_values=values)
 
 
 def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:

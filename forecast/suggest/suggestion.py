@@ -28,20 +28,19 @@ from forecast.suggest.comparison import (
     withdrawals,
 )
 from forecast.suggest.drafts import Draft, changed_pools, draft_policies
+from forecast.suggest.grace_period import grace_period_notes
 from forecast.suggest.needs import (
     Needs,
     Request,
     longer_expire_after,
     needs_of,
-    sharing_successor_pools,
 )
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
-from forecast.suggest.steps import Step, steps_of
+from forecast.suggest.steps import Step, install_step, steps_of
 from forecast.suggest.tuning import pessimistic, tune
 from forecast.wording import counted, named_pools
-from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import format_manifest_duration
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
@@ -128,12 +127,11 @@ def suggest(
         )
         for pool in fleet.pools()
     ]
-    mildest = sharing_successor_pools(mildest)
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:
         # A new policy comes with the rest of the recommended set-up.
-        installs = any(each.policy and not each.current for each in mildest)
+        installs = not request.apply and any(each.policy and not each.current for each in mildest)
         base = cluster.with_graceful_drain(protect_last_replica=True) if installs else cluster
         tuned = tune(base.fleet, mildest, now, slow, request.span, progress)
         needs = tuned.needs
@@ -160,24 +158,23 @@ def suggest(
     alone = build_alone(active, now, replace(request.assumed, span=common))
     changes = pool_changes(needs, applied.fleet, budgets, request, now)
     applies = any(draft.policy != draft.replaced for draft in drafts)
-    # A retired NodePool gets no new node that a longer expireAfter would apply to.
-    pointless = {(Code.MAX_AGE_WITHOUT_RESERVE, p.name) for p in fleet.pools() if is_retired(p)}
     return Suggestion(
         now,
         request,
         drafts,
         changes,
-        steps_of(changes, installs=installs, applies=applies),
+        steps_of(changes, install_step(cluster.release) if installs else None, applies=applies),
         find_problems(
             fleet, needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request
         ),
-        [row for row in checked.rows if (row.finding.code, row.pool) not in pointless],
+        checked.rows,
         slow,
         spans,
         [
             *_policy_notes(drafts, suspended=fleet.suspended),
             *_pool_notes(needs, request),
             *_max_age_notes(needs, request, now),
+            *grace_period_notes(needs, fleet),
             *budget_notes(budgets),
             *_autoscaler_notes(applied.fleet),
             *(

@@ -1,12 +1,11 @@
 """``noderotation doctor`` verifies an installation without changing anything in the cluster.
 
-This module has the flags, the output and the exit status. The checks are in :mod:`noderotation.doctor`.
+This module has the flags. The checks and their output are in :mod:`noderotation.doctor`.
 """
 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from pathlib import Path
 from typing import Final
 
@@ -16,22 +15,12 @@ from hooks import names
 from hooks.cluster.dry_run import DryRunClient
 from hooks.prometheus import Prometheus
 from hooks.setting_values import parse_prometheus_url
-from noderotation.console import print_result, print_text
-from noderotation.doctor.checks import run_checks
+from noderotation.doctor.checks import DEFAULT_WAIT, run_checks
 from noderotation.doctor.installation import Installation
-from noderotation.doctor.results import Result, Status
+from noderotation.doctor.report import print_report
 from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.inputs.access import Access
 
-EXIT_FAILED: Final = 1
-EXIT_INCOMPLETE: Final = 3
-_LABELS: Final = {
-    Status.PASSED: "passed",
-    Status.WARNING: "warning",
-    Status.FAILED: "FAILED",
-    Status.NOT_CHECKED: "not checked",
-}
-_WIDTH: Final = 13
 _NAMESPACE: Final = "[a-z0-9]([a-z0-9-]*[a-z0-9])?"
 
 
@@ -81,7 +70,7 @@ def _prometheus_url(_context: click.Context, _flag: click.Parameter, value: str)
     "--wait",
     metavar="SECONDS",
     type=click.IntRange(0, 3600),
-    default=75,
+    default=DEFAULT_WAIT,
     show_default=True,
     help="The longest time to wait for Metacontroller's next call to the hook server.",
 )
@@ -121,53 +110,10 @@ def command(
     The exit status is 0 if every check passed or gave a warning, and 1 if a check failed. It is 3 if no
     check failed but some checks could not be made.
     """
-    results = []
     with access.connect() as cluster:
         installation = Installation(
             DryRunClient(cluster.connection), namespace, metacontroller_account, cluster.ca_file
         )
         prometheus = Prometheus(prometheus_url, prometheus_credentials_dir)
-        for result in run_checks(installation, nodepools, wait, prometheus):
-            results.append(result)
-            if output == "text":
-                print_text(_as_text(result))
-    counts = Counter(result.outcome.status for result in results)
-    verdict, status = "passed", 0
-    if counts[Status.FAILED]:
-        verdict, status = "failed", EXIT_FAILED
-    elif counts[Status.NOT_CHECKED]:
-        verdict, status = "incomplete", EXIT_INCOMPLETE
-    print_result(
-        output,
-        {
-            "result": verdict,
-            "summary": {one.value: counts[one] for one in Status},
-            "checks": [_as_json(result) for result in results],
-        },
-        f"\nResult: {verdict} ({', '.join(f'{_LABELS[one].lower()}: {counts[one]}' for one in Status)})",
-    )
+        status = print_report(run_checks(installation, nodepools, wait, prometheus), output)
     raise click.exceptions.Exit(status)
-
-
-def _as_text(result: Result) -> str:
-    outcome = result.outcome
-    name = f"{result.check} ({result.nodepool})" if result.nodepool else result.check
-    lines = [f"{_LABELS[outcome.status]:<{_WIDTH}}{name}: {outcome.message}"]
-    for label, text in (("Response", outcome.refusal), ("To do", outcome.fix)):
-        if text:
-            # The text can come from the cluster, and can have several lines.
-            one_line = " ".join(text.split())
-            lines.append(f"{'':<{_WIDTH}}{label}: {one_line}")
-    return "\n".join(lines)
-
-
-def _as_json(result: Result) -> dict[str, object]:
-    outcome = result.outcome
-    return {
-        "check": result.check,
-        "nodePool": result.nodepool or None,
-        "status": outcome.status.value,
-        "message": outcome.message,
-        "refusal": outcome.refusal or None,
-        "fix": outcome.fix or None,
-    }

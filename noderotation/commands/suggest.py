@@ -6,11 +6,13 @@ import sys
 from collections.abc import Sequence
 
 import click
+from click.core import ParameterSource
 
 from forecast.suggest.needs import Request
 from forecast.suggest.suggestion import Suggestion, suggest
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
+from noderotation.apply.procedure import apply_suggestion
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
@@ -75,14 +77,21 @@ from noderotation.progress import progress_reporter
     least=SECOND,
     help="How far into the future to test. The default is one node lifetime, and at least 31d.",
 )
+@click.option(
+    "--apply",
+    is_flag=True,
+    help="Make the required changes in the cluster, after showing them and asking. Then wait for the"
+    " policies, and run doctor.",
+)
+@click.option("--yes", is_flag=True, help="With --apply, do not ask for confirmation.")
 @source_flags
 @grouped("request", Request)
 @limited_forecast
 @output_flag("yaml", "json", "cost")
-def command(*, source: Source, request: Request, output: str) -> None:
+def command(*, source: Source, request: Request, yes: bool, output: str) -> None:
     """Print RotationPolicies that rotate your nodes in the hours that you allow.
 
-    The command reads the given files, or else your cluster, and changes nothing. It starts from the
+    The command reads the given files, or else your cluster. It starts from the
     recommended set-up, and strengthens it until the forecast of `noderotation plan` passes. The default hours
     are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them, and never
     proposes a change under which more nodes expire.
@@ -90,12 +99,24 @@ def command(*, source: Source, request: Request, output: str) -> None:
     Standard output has only the policies, so save it as policies.yaml. Standard error has their benefit and
     cost, the steps to follow in their order, and what remains unsolved. The exit status
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
+
+    The command changes nothing unless you add --apply. Even then it does not edit an object that Helm,
+    Argo CD, Flux or Terraform manages, and prints that change for Git. With --apply, the exit status is 1 if
+    a step fails, and 3 if something is left for you to do.
     """
+    if request.apply:
+        _check_apply_flags(source, yes=yes)
+    elif yes:
+        raise click.UsageError(
+            "--yes confirms the changes of --apply. Add --apply, or remove --yes."
+        )
     # A redirected summary must stay a YAML comment.
     with progress_reporter(only_on_terminal=True) as progress:
         cluster, now = read_snapshot(source)
         _check_pools(request, sorted(cluster.fleet.node_pools))
         result = suggest(cluster, now, request, progress)
+    if request.apply:
+        raise click.exceptions.Exit(apply_suggestion(result, source, asks=not yes))
     if output == "json":
         click.echo(to_json(suggestion_json(result)))
     elif output == "cost":
@@ -105,6 +126,28 @@ def command(*, source: Source, request: Request, output: str) -> None:
         _print_policies(result)
     if result.is_bad:
         raise click.exceptions.Exit(1)
+
+
+def _check_apply_flags(source: Source, *, yes: bool) -> None:
+    """Raise UsageError unless the changes come from the cluster as it is now, and can be confirmed."""
+    if source.files:
+        raise click.UsageError(
+            f"--apply reads the cluster that it changes, so it cannot use {source.files[0]!r}. Remove"
+            " the files, or --apply."
+        )
+    if source.at is not None:
+        raise click.UsageError(f"--apply changes the cluster now. Remove --at {source.at}.")
+    context = click.get_current_context()
+    if context.get_parameter_source("output") is not ParameterSource.DEFAULT:
+        raise click.UsageError(
+            f"--apply prints only text. Remove --output {context.params['output']}, or --apply."
+        )
+    # With redirected output, the user would confirm changes without seeing them.
+    if not yes and not (sys.stdin is not None and sys.stdin.isatty() and sys.stdout.isatty()):
+        raise click.UsageError(
+            "--apply asks for confirmation, but its input or output is not a terminal. Remove --apply to"
+            " see the changes, or add --yes to make them."
+        )
 
 
 def _print_policies(result: Suggestion) -> None:

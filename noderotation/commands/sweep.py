@@ -8,10 +8,14 @@ from __future__ import annotations
 
 import click
 
+from forecast.wording import named_pools
 from hooks import names
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.sweep import is_controller_installed, sweep_graceful_drain
-from noderotation.console import print_result, print_text
+from noderotation.apply.texts import change_lines
+from noderotation.apply.unblock import Unblocked, find_blocked, unblock_drift
+from noderotation.console import print_note, print_text, print_verbatim, to_json
+from noderotation.doctor.report import EXIT_INCOMPLETE
 from noderotation.flags.shared import cluster_flags
 from noderotation.inputs.access import Access
 
@@ -36,9 +40,24 @@ from noderotation.inputs.access import Access
         "drain. The DecoratorController node-rotation can stay, and rotations continue."
     ),
 )
+@click.option(
+    "--unblock-drift",
+    "unblocks",
+    is_flag=True,
+    help=(
+        "Also remove the NodePool disruption budgets that block Karpenter's drift and that pause "
+        "consolidation around the windows. Karpenter then replaces drifted nodes at any hour."
+    ),
+)
 @cluster_flags
 def command(
-    *, dry_run: bool, only_graceful_drain: bool, namespace: str, access: Access, output: str
+    *,
+    dry_run: bool,
+    only_graceful_drain: bool,
+    unblocks: bool,
+    namespace: str,
+    access: Access,
+    output: str,
 ) -> None:
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
@@ -50,7 +69,15 @@ def command(
     or the webhook will add the annotations again.
 
     The command keeps any cordons and annotations that you set yourself, such as noderotation.io/freeze.
+
+    --unblock-drift keeps your other disruption budgets. If Helm, Argo CD, Flux or Terraform manages a
+    NodePool, it prints the change for Git. The exit status is 3 if drift then stays blocked in a NodePool.
     """
+    if unblocks and only_graceful_drain:
+        raise click.UsageError(
+            "Rotations continue after --only-graceful-drain, and need drift to be blocked. Remove"
+            " --unblock-drift."
+        )
     controller = names.DRAIN_CONTROLLER if only_graceful_drain else names.DECORATOR_CONTROLLER
     with access.connect() as cluster:
         if dry_run and is_controller_installed(cluster.connection, controller):
@@ -61,15 +88,51 @@ def command(
             )
         if only_graceful_drain:
             result = sweep_graceful_drain(cluster.connection, dry_run=dry_run)
+            drift = Unblocked()
         else:
             result = cluster.sweep(namespace, dry_run=dry_run)
-    removed = [_as_json(change) for change in result.changes]
-    lines = [_format_change(change, dry_run=dry_run) for change in result.changes]
-    print_result(output, {"removed": removed}, "\n".join(lines) or "There is nothing to remove.")
-    for failure in result.failures:
+            drift = unblock_drift(cluster, dry_run=dry_run) if unblocks else find_blocked(cluster)
+    if output == "json":
+        removed = [_as_json(change) for change in result.changes]
+        click.echo(to_json({"removed": removed, **_drift_json(drift)}))
+    else:
+        _print_changes(result.changes, drift, dry_run=dry_run)
+    for note in drift.notes:
+        print_note(note)
+    if drift.blocked:
+        advice = "" if unblocks else " Run `noderotation sweep --unblock-drift`."
+        pools = named_pools(drift.blocked, len(drift.blocked))
+        print_text(
+            f"Drift is still blocked in {pools}, so Karpenter replaces no drifted node there.{advice}",
+            err=True,
+        )
+    failures = dict.fromkeys((*result.failures, *drift.failures))
+    for failure in failures:
         print_text(f"{_object_name(failure)}: {failure.error}", err=True)
-    if result.failures:
+    if failures:
         raise click.exceptions.Exit(1)
+    if unblocks and drift.blocked and not dry_run:
+        raise click.exceptions.Exit(EXIT_INCOMPLETE)
+
+
+def _print_changes(changes: tuple[Change, ...], drift: Unblocked, *, dry_run: bool) -> None:
+    if not (changes or drift.edits or drift.for_git):
+        print_text("There is nothing to remove.")
+    for change in changes:
+        print_text(_format_change(change, dry_run=dry_run))
+    for edit in drift.edits:
+        print_text(f"{edit.title}: disruption budgets {'would be ' if dry_run else ''}removed")
+        print_verbatim(edit.diff())
+    print_verbatim(change_lines(drift.for_git))
+
+
+def _drift_json(drift: Unblocked) -> dict[str, object]:
+    changes = [
+        {"nodePool": edit.name, "patch": edit.patch, "managedBy": edit.manager or None}
+        for edit in (*drift.edits, *drift.for_git)
+    ]
+    members = {"budgetChanges": changes, "driftBlocked": drift.blocked}
+    return {name: value for name, value in members.items() if value}
 
 
 def _as_json(change: Change) -> dict[str, object]:

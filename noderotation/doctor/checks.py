@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
+from typing import Final
 
 from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
@@ -14,6 +15,9 @@ from noderotation.doctor.hook_calls import check_hook_calls
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Outcome, Result, Status, run
 from noderotation.doctor.webhook import check_webhook
+
+DEFAULT_WAIT: Final = 75
+"""The seconds within which Metacontroller calls the hook server, even in an idle cluster."""
 
 
 def run_checks(

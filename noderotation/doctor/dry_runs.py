@@ -46,6 +46,7 @@ from hooks.rotation.successor.pre_pull_pod import build_pre_pull_pod
 from hooks.rotation.successor.taints import placeholder_tolerations
 from hooks.sync.observe import rotation_settings
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
+from noderotation.doctor.permissions import MOVE_FIRST_PARTS
 from noderotation.doctor.results import CannotCheck, Outcome, Result, failed, passed, run, warning
 from noderotation.doctor.workloads import find
 
@@ -336,8 +337,7 @@ class _Trial:
             return failed(
                 f"{user} may not evict Pods, which the strategy MoveFirst needs. Nodes are rotated "
                 "only in their last window, without a way back.",
-                "Run 'kubectl apply -k manifests/overlays/move-first', or set moveFirst.enabled=true "
-                f"in the Helm release, to install the ClusterRole {names.EVICTION_ROLE}.",
+                self.installation.advice(*MOVE_FIRST_PARTS),
                 error.message,
             )
         if isinstance(error, Refused) and error.status in DENIAL_STATUSES:

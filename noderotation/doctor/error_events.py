@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
 from hooks import names
+from hooks.cluster.errors import Refused
 from hooks.cluster.resources import event_resource_of
 from hooks.cluster.responses import Json
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
@@ -14,6 +17,12 @@ from noderotation.doctor.results import CannotCheck
 
 RECENT: Final = timedelta(minutes=10)
 """How old a recent Event can be. Metacontroller updates a repeated Event only every five minutes."""
+_SETTLING: Final = timedelta(seconds=30)
+"""How long a Service, a cached DNS answer or Metacontroller's list of API resources can lag behind."""
+_NOT_THERE_YET: Final = re.compile(
+    "dial tcp|connection refused|no such host|Client.Timeout|deadline exceeded|discovery|can't find"
+)
+"""The errors about a server that does not answer yet, or about a CRD that was only just created."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +56,34 @@ def _is_about_noderotation(reference: Json) -> bool:
         ours = {names.DECORATOR_CONTROLLER, names.COMPOSITE_CONTROLLER, names.DRAIN_CONTROLLER}
         return reference.get("name") in ours
     return reference.get("kind") in {names.NODEPOOL_KIND, names.POLICY_KIND}
+
+
+def is_from_start_up(installation: Installation, event: Json) -> bool:
+    """Return whether the error only shows that Metacontroller was running before noderotation was.
+
+    The caller must have seen a NodePool sync succeed since. An error that continues gets a later time.
+    """
+    server = installation.hook_server
+    # A server that has crashed also becomes Ready after the errors.
+    if server is None or not server.ready_pods or server.has_restarted:
+        return False
+    if not _NOT_THERE_YET.search(event.get("message", "")):
+        return False
+    if event["reason"] == "CreateError" and not _has_started(installation, event["involvedObject"]):
+        return False
+    started = server.ready_since
+    with suppress(CannotCheck, Refused):
+        metacontroller = installation.metacontroller
+        if metacontroller.ready_pods and not metacontroller.has_restarted:
+            started = max(started, metacontroller.ready_since)
+    return last_seen(event) <= started + _SETTLING
+
+
+def _has_started(installation: Installation, controller: Json) -> bool:
+    """Return whether a controller is known to run. Metacontroller rarely retries one that it cannot start."""
+    if controller["name"] == names.COMPOSITE_CONTROLLER:
+        return any(policy.get("status") for policy in installation.policies)
+    return bool(controller["name"] == names.DECORATOR_CONTROLLER)
 
 
 def last_seen(event: Json) -> datetime:

@@ -20,7 +20,7 @@ from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import PODS
 from hooks.telemetry.definitions import HOOK_DURATION
-from noderotation.doctor.error_events import RECENT, last_seen, read_error_events
+from noderotation.doctor.error_events import RECENT, is_from_start_up, last_seen, read_error_events
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import (
     CannotCheck,
@@ -57,7 +57,7 @@ Counts: TypeAlias = Counter[tuple[str, bool, str]]
 
 def check_hook_calls(installation: Installation, wait: float) -> Iterator[Result]:
     """Yield the results about Metacontroller's calls. Wait at most ``wait`` seconds for a call."""
-    yield from run("controller-objects", partial(_controller_objects, installation))
+    yield from run("controller-objects", partial(check_controller_objects, installation))
     calls = run("hook-calls", partial(_hook_calls, installation, wait))
     yield from calls
     reached = calls[0].outcome.status in {Status.PASSED, Status.WARNING}
@@ -65,7 +65,8 @@ def check_hook_calls(installation: Installation, wait: float) -> Iterator[Result
     yield from run("policy-status", partial(_policy_status, installation))
 
 
-def _controller_objects(installation: Installation) -> Outcome:
+def check_controller_objects(installation: Installation) -> Outcome:
+    """Check that the objects exist which tell Metacontroller to call the hooks."""
     controllers = installation.controllers
     if missing := [name for name, found in controllers.items() if found is None]:
         return failed(
@@ -212,6 +213,11 @@ def _sync_errors(installation: Installation, *, reached: bool) -> Outcome:
     if not events:
         errors.require_complete()
         return passed("Metacontroller has reported no error about noderotation for ten minutes.")
+    if reached:
+        events = [event for event in events if not is_from_start_up(installation, event)]
+    if not events:
+        errors.require_complete()
+        return passed("Metacontroller has reported no error since noderotation finished starting.")
     last = max(events, key=last_seen)
     about, text = last["involvedObject"], last.get("message", "")
     message = (

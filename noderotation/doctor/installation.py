@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from forecast.release import HOOK_SERVER, INSTALL_COMMAND, release_of
 from hooks import names, settings
 from hooks.cluster import resources
 from hooks.cluster.dry_run import DryRunClient
@@ -15,7 +16,6 @@ from hooks.lazy import lazy
 from noderotation.doctor.results import CannotCheck
 from noderotation.doctor.workloads import Workload, find
 
-HOOK_SERVER: Final = "noderotation-hooks"
 MAX_OBJECTS: Final = 500
 """The largest number of NodePools, RotationPolicies or Events to read."""
 COMPOSITECONTROLLERS: Final = Resource(
@@ -68,6 +68,16 @@ class Installation:
         if self.hook_server is None:
             raise CannotCheck(f"The Deployment {self.namespace}/{HOOK_SERVER} does not exist.")
         return self.hook_server
+
+    def advice(self, values: str, manifests: str) -> str:
+        """Return a sentence on how to add a part, by chart values or from a folder of manifests."""
+        try:
+            server = self.hook_server
+        except Refused:
+            return f"Set {values} in the Helm release, or run `kubectl apply -k {manifests}`."
+        if server is None:
+            return f"Run `{INSTALL_COMMAND}`."
+        return release_of(server.manifest).advice(values, manifests)
 
     @lazy
     def placeholder_settings(self) -> settings.Settings:

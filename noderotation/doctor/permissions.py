@@ -5,7 +5,7 @@ Each permission is one SubjectAccessReview, which the API server answers without
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
 
@@ -19,15 +19,18 @@ from noderotation.doctor.installation import Installation
 from noderotation.doctor.required_permissions import Permission
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 
+MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/overlays/move-first")
+"""The chart value and the folder of manifests that allow the hook server to evict Pods."""
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 
-def _hook_server(installation: Installation) -> Outcome:
+def check_hook_server(installation: Installation, *, moves: bool = False) -> Outcome:
+    """Review the hook server's permissions. ``moves`` adds those for a future MoveFirst policy."""
     needed, files = required.HOOK_SERVER, "manifests/hooks/rbac.yaml"
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
-    if _has_move_first(installation):
+    if moves or _has_move_first(installation):
         needed += required.HOOK_SERVER_FOR_MOVES
         files += " and manifests/overlays/move-first"
     return _review(installation, installation.require_hook_server().user, needed, files)
@@ -86,6 +89,8 @@ def _review(
     refusal = "; ".join(dict.fromkeys(filter(None, reasons))) or "allowed: false"
     message = f"{user} is not allowed to: {listed}."
     fix = f"Grant the roles in {files} to this ServiceAccount."
+    if MOVE_FIRST_PARTS[1] in files and missing.keys() <= set(required.HOOK_SERVER_FOR_MOVES):
+        fix = f"The strategy MoveFirst needs that. {installation.advice(*MOVE_FIRST_PARTS)}"
     if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
         fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:
@@ -123,8 +128,8 @@ def _ask(installation: Installation, user: str, permission: Permission) -> Json:
     return dict(result.body.get("status") or {})
 
 
-CHECKS: Final = {
-    "hook-server-permissions": _hook_server,
+CHECKS: Final[dict[str, Callable[[Installation], Outcome | None]]] = {
+    "hook-server-permissions": check_hook_server,
     "eviction-server-permissions": _eviction_server,
     "metacontroller-permissions": _metacontroller,
 }

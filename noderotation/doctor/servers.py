@@ -9,12 +9,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from forecast.release import HOOK_SERVER, INSTALL_COMMAND
 from hooks import names, settings
 from hooks.cluster.errors import Refused
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json
 from hooks.cluster.tls import ca_lacks_key_identifier
-from noderotation.doctor.installation import HOOK_SERVER, Installation
+from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, warning
 from noderotation.doctor.workloads import CONFIGMAPS, Workload, find
 
@@ -24,22 +25,27 @@ _NEW_IMAGE: Final = "Use an image that is built from this command's version of n
 
 
 def _hook_server(installation: Installation) -> Outcome:
+    if installation.hook_server is None:
+        return failed(
+            f"The Deployment {installation.namespace}/{HOOK_SERVER} does not exist.",
+            f"Install noderotation as docs/install.md describes: `{INSTALL_COMMAND}`. If it is in"
+            " another namespace, pass --namespace to doctor.",
+        )
     return _readiness(installation.hook_server, installation.namespace, HOOK_SERVER)
 
 
 def _eviction_server(installation: Installation) -> Outcome | None:
     if not installation.has_graceful_drain:
         return None
+    if installation.eviction_server is None:
+        return failed(
+            f"The Deployment {installation.namespace}/{names.EVICTION_SERVER} does not exist.",
+            installation.advice("drain.enabled=true", "manifests/overlays/drain-cert-manager"),
+        )
     return _readiness(installation.eviction_server, installation.namespace, names.EVICTION_SERVER)
 
 
-def _readiness(server: Workload | None, namespace: str, name: str) -> Outcome:
-    if server is None:
-        return failed(
-            f"The Deployment {namespace}/{name} does not exist.",
-            "Install it as docs/install.md describes, or pass --namespace if it is in another "
-            "namespace.",
-        )
+def _readiness(server: Workload, namespace: str, name: str) -> Outcome:
     ready, wanted = server.ready_pods, server.manifest["spec"].get("replicas", 1)
     image = server.container["image"]
     message = (

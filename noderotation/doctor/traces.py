@@ -20,7 +20,6 @@ from hooks.cluster.responses import Json
 from noderotation.doctor.error_events import RECENT, last_seen, read_error_events
 from noderotation.doctor.installation import MAX_OBJECTS, Installation
 from noderotation.doctor.results import CannotCheck, Outcome, failed, passed
-from noderotation.doctor.workloads import Workload
 
 _MAX_INVENTORIES: Final = 20
 """The number of NodeInventories to read. Each one lists all nodes of a NodePool."""
@@ -51,7 +50,7 @@ def judge_traces(installation: Installation, period: timedelta) -> Outcome:
             "Make sure that a RotationPolicy selects a NodePool, and that the history is not turned off.",
         )
     _require_no_error_since(installation, last_sync, now)
-    started = max(map(_ready_since, programs))
+    started = max(program.ready_since for program in programs)
     if last_sync < started and now < started + period:
         raise CannotCheck(
             "Metacontroller or the hook server has only just started, so a failure may not show yet.",
@@ -114,15 +113,3 @@ def _require_no_error_since(installation: Installation, last_sync: datetime, now
                 f"Read the Event with 'kubectl get events --field-selector reason={event['reason']}'.",
             )
     errors.require_complete()
-
-
-def _ready_since(program: Workload) -> datetime:
-    """Return the time since which the workload has had one of its Ready Pods."""
-    return min(
-        datetime.fromisoformat(
-            condition.get("lastTransitionTime") or pod["metadata"]["creationTimestamp"]
-        )
-        for pod in program.ready_pods
-        for condition in pod["status"]["conditions"]
-        if condition["type"] == "Ready"
-    )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from forecast.release import INSTALL_COMMAND
 from hooks import names
 from hooks.cluster import resources
 from hooks.cluster.resources import Resource
@@ -18,10 +19,7 @@ from noderotation.doctor.workloads import find
 MIN_KUBERNETES: Final = (1, 30)
 MIN_METACONTROLLER: Final = (4, 17)
 _CRDS: Final = Resource("/apis/apiextensions.k8s.io/v1", "customresourcedefinitions")
-_INSTALL_METACONTROLLER: Final = (
-    "Install Metacontroller v4.17 or later with its CRDs, for example with "
-    "'kubectl apply -k prerequisites/metacontroller'."
-)
+_UPGRADE_METACONTROLLER: Final = "Upgrade Metacontroller and its CRDs to v4.17 or later."
 _APPLY_CRD: Final = "Run 'kubectl apply -k crds' in a checkout of this command's version."
 
 
@@ -48,11 +46,12 @@ def _metacontroller_crds(installation: Installation) -> Outcome:
         name = f"{plural}.metacontroller.k8s.io"
         schema = _schema(installation, name, "v1alpha1")
         if schema is None:
-            return failed(f"The CRD {name} is not installed.", _INSTALL_METACONTROLLER)
+            fix = installation.advice("metacontroller.install=true", "prerequisites/metacontroller")
+            return failed(f"The CRD {name} is not installed.", fix)
         for field in ("spec.hooks.sync.version", "spec.hooks.sync.webhook.authorization"):
             if not _keeps(schema, field):
                 return failed(
-                    f"The CRD {name} is too old. It has no field {field}.", _INSTALL_METACONTROLLER
+                    f"The CRD {name} is too old. It has no field {field}.", _UPGRADE_METACONTROLLER
                 )
     return passed("Metacontroller's CRDs support hook versions and bearer tokens.")
 
@@ -61,7 +60,7 @@ def _metacontroller_image(installation: Installation) -> Outcome:
     image = installation.metacontroller.container["image"]
     tag = installation.metacontroller.image_tag
     if _major_and_minor(tag, of=f"Metacontroller's image {image}") < MIN_METACONTROLLER:
-        return failed(f"Metacontroller's image {image} is too old.", _INSTALL_METACONTROLLER)
+        return failed(f"Metacontroller's image {image} is too old.", _UPGRADE_METACONTROLLER)
     return passed(f"Metacontroller's image {image} is supported.")
 
 
@@ -69,7 +68,8 @@ def _policy_crd(installation: Installation) -> Outcome:
     name = f"{resources.ROTATIONPOLICIES.plural}.{names.POLICY_GROUP}"
     schema = _schema(installation, name, names.POLICY_VERSION)
     if schema is None:
-        return failed(f"The CRD {name} is not installed.", _APPLY_CRD)
+        fix = _APPLY_CRD if installation.hook_server else f"Run `{INSTALL_COMMAND}`."
+        return failed(f"The CRD {name} is not installed.", fix)
     fields = (
         f"{place}.{field}"
         for place, known in fields_of(PolicySpec, "spec").items()

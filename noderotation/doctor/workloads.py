@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 from hooks import settings
@@ -98,6 +99,27 @@ class Workload:
                 for condition in pod.get("status", {}).get("conditions") or ()
             )
         ]
+
+    @property
+    def ready_since(self) -> datetime:
+        """The time since which the workload has had one of its Ready Pods. There must be one."""
+        return min(
+            datetime.fromisoformat(
+                condition.get("lastTransitionTime") or pod["metadata"]["creationTimestamp"]
+            )
+            for pod in self.ready_pods
+            for condition in pod["status"]["conditions"]
+            if condition["type"] == "Ready"
+        )
+
+    @property
+    def has_restarted(self) -> bool:
+        """Whether a container in one of the workload's Pods has been restarted."""
+        return any(
+            status.get("restartCount")
+            for pod in self.pods
+            for status in pod.get("status", {}).get("containerStatuses") or ()
+        )
 
     def port(self, name: str, default: int) -> str:
         """Return the number of the container's port with this name."""

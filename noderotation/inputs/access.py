@@ -43,7 +43,7 @@ class Access:
         client = self._client(self.context or remembered.get(_FIRST_CONTEXT))
         if _FIRST_CONTEXT not in remembered:
             remembered[_FIRST_CONTEXT] = client.context
-            print_status_line(_describe(client))
+            print_status_line(f"Using {describe_target(client)}")
         try:
             with client as cluster:
                 yield cluster
@@ -52,6 +52,12 @@ class Access:
             raise click.ClickException(f"{str(error).rstrip('.')}. {advice}") from error
         except ClusterError as error:
             raise click.ClickException(str(error)) from error
+
+    def kubectl(self, client: AdminClient) -> list[str]:
+        """Return the first words of a kubectl command that reaches the same cluster as the same user."""
+        flags = [("kubeconfig", self.kubeconfig), ("context", client.context), ("as", self.as_user)]
+        flags += (("as-group", group) for group in self.as_groups)
+        return ["kubectl", *(f"--{name}={value}" for name, value in flags if value)]
 
     def _client(self, context: str | None) -> AdminClient:
         identity = Identity(self.as_user, self.as_groups)
@@ -65,7 +71,8 @@ class Access:
             raise click.ClickException(str(error)) from error
 
 
-def _describe(client: AdminClient) -> str:
+def describe_target(client: AdminClient) -> str:
+    """Return the context, the server and any impersonated user of a client."""
     source = f"context {client.context}" if client.context else "this Pod's ServiceAccount"
     user = f" as {client.impersonated_user}" if client.impersonated_user else ""
-    return f"Using {source} ({client.connection.host}){user}"
+    return f"{source} ({client.connection.host}){user}"

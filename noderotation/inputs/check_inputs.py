@@ -170,6 +170,7 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
         suspended=is_suspended(document.value for document in policies),
         disruptions=tuple(parse_disruption(document.value) for document in pools),
         policy_manifests=tuple(document.value for document in policies),
+        pool_manifests=tuple(document.value for document in pools),
         policy_warnings=tuple(
             (_metadata_name(d.value), found)
             for d in policies

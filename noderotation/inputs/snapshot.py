@@ -16,6 +16,7 @@ from typing import Any, Final
 from forecast.inputs import Inputs, Note
 from forecast.model.fleet import Fleet
 from forecast.model.fleet_index import PodIndex
+from forecast.release import HOOK_SERVER, Release, release_of
 from forecast.snapshot import Snapshot
 from hooks import names
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
@@ -95,6 +96,7 @@ class SnapshotBuilder:
         self._others: list[Document] = []
         self._notes: list[str] = []
         self._timestamps: set[str] = set()
+        self._release: Release | None = None
         self.drain = DrainObjects()
         self.lists_autoscalers = False
         """Whether an input without HorizontalPodAutoscalers shows that the cluster has none."""
@@ -117,6 +119,8 @@ class SnapshotBuilder:
         key = str(meta.get("namespace") or ""), name
         if self.drain.add(kind, key, document):
             return
+        if (kind, name) == ("Deployment", HOOK_SERVER):
+            self._release = release_of(value)
         if kind in {"Job", "Pod"} and (limit := _run_limit(value)) is not None:
             self._by_kind[f"{kind} limit"][key] = limit
         if kind == "PodDisruptionBudget":
@@ -151,7 +155,9 @@ class SnapshotBuilder:
             fleet = replace(fleet, scalers=tuple(by_kind[AUTOSCALER].values()))
         notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
         times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
-        return Snapshot(fleet, replace(inputs, notes=notes), max(times, default=None))
+        return Snapshot(
+            fleet, replace(inputs, notes=notes), max(times, default=None), release=self._release
+        )
 
 
 def _has_graceful_drain(by_kind: Mapping[str, dict[tuple[str, str], Any]]) -> bool:

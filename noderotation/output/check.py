@@ -211,6 +211,9 @@ def _describe_max_age(schedule: Schedule, max_age: timedelta) -> Iterator[str]:
 
 def _describe_life(entry: PoolSchedule) -> Iterator[str]:
     """Yield sentences about how often nodes are replaced, and about what would lower that."""
+    written = None if entry.life is None else entry.life.timetable.policy.max_age
+    if written is not None and written == entry.schedule.expire_after:
+        yield "maxAge equals expireAfter, so a blocked node has no reserve before it expires."
     if entry.life is not None and entry.max_age is not None:
         yield f"Nodes live {format_life(entry.life.average)} on average."
     elif entry.life is not None:

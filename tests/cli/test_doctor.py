@@ -414,3 +414,27 @@ def test_the_placeholder_has_the_policys_choice_of_nodepools(run: Run, cluster: 
     assert len(created) == 1, output
     assert "nodeSelector" not in created[0]
     assert '["spot", "api"]' in json.dumps(created[0]["affinity"])
+
+
+@pytest.mark.parametrize(
+    ("change", "status"),
+    [
+        ({}, "passed"),
+        ({"minutes": 1}, "warning"),
+        ({"message": "remote error: 500"}, "warning"),
+        ({"restarts": 1}, "warning"),
+        ({"answer": 503}, "failed"),
+    ],
+)
+def test_only_errors_from_before_the_first_start_are_dismissed(
+    run: Run, cluster: Cluster, change: Any, status: str
+) -> None:
+    for one in cluster[PODS]["items"]:
+        one["status"]["conditions"][0]["lastTransitionTime"] = ago(3)
+        one["status"]["containerStatuses"][0]["restartCount"] = change.get("restarts", 0)
+    event = error_event("SyncError", change.get("minutes", 4))
+    event["message"] = change.get("message", "dial tcp 10.0.0.7:80: connect: connection refused")
+    cluster[EVENTS] = {"items": [event]}
+    cluster["/apis/apps/v1/statefulsets"] = cluster["/apis/apps/v1/deployments"] = {"items": []}
+    cluster[PROXY] = calls(change.get("answer", 200))
+    assert result(run, "sync-errors", wait=1)["status"] == status

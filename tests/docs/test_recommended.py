@@ -111,7 +111,7 @@ def test_suggest_starts_from_it() -> None:
     budgets = json.dumps([default, DRIFT_BUDGET, pause], separators=(",", ":"))
     assert budgets in add_budgets["commands"][0]
     assert add_budgets["required"]
-    assert values_in(install["message"]) == VALUES
+    assert "recommended=true" in install["commands"][0]
 
 
 @pytest.mark.parametrize(("seed", "group"), [(2, Group.INCIDENTS), (3, Group.ORDINARY)])

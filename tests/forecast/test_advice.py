@@ -52,7 +52,7 @@ def auto_mode(name: str) -> Object:
 
 def test_drift_is_blocked_first_and_a_template_change_comes_last() -> None:
     world = with_template(limited("api", 2, -4), terminationGracePeriod=None), *nodes(2, "300h")
-    steps = suggested(*world)["steps"]
+    steps = suggested(*world, flags="--recreate api")["steps"]
     assert [(each["action"], each["required"]) for each in steps] == [
         ("changeNodePools", True),
         ("changeNodePools", True),

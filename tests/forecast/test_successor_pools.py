@@ -33,7 +33,7 @@ from tests.forecast.test_advice import (
     with_template,
 )
 from tests.forecast.test_move_first import moving
-from tests.forecast.test_suggest import drifted, labelled, limited, nodes, suggested
+from tests.forecast.test_suggest import drifted, governing, labelled, limited, nodes, suggested
 from tests.forecast.test_suggest_no_worse import follow, specs
 from tests.support.mergepatch import merged
 
@@ -147,14 +147,16 @@ def test_status_shows_a_successor_in_another_nodepool() -> None:
 
 
 @pytest.mark.parametrize("pools", [(ON_DEMAND, SPOT), (RETIRED, NEW), (FULL, SPOT)])
-def test_suggest_writes_one_policy_for_weighted_or_retired_nodepools(
+def test_suggest_gives_the_choice_only_to_weighted_or_retired_nodepools(
     pools: tuple[Object, Object],
 ) -> None:
     after, _ = follow([*pools, *NODES])
-    (spec,) = specs(after).values()
-    assert spec["surge"] == ANY_POOL["spec"]["surge"]
+    surges = {name: specs(after)[own]["surge"] for name, own in governing(*after).items()}
+    assert "successorNodePools" not in surges.pop("new", {})
+    assert all(each == ANY_POOL["spec"]["surge"] for each in surges.values())
+    assert "api" in surges
     assert specs(after, "NodePool")["api"].get("limits") == pools[0]["spec"].get("limits")
-    assert set(findings(*after)) <= {"MaxAgeWithoutReserve"}
+    assert not findings(*after)
     assert planned(*after)["summary"]["missed"] == 0
     assert specs(follow(after)[0]) == specs(after)
 

@@ -85,7 +85,7 @@ class Advice:
 
     def steps(self) -> Iterator[list[str]]:
         """Yield the words of each command, in the order in which the summary has them."""
-        for line in re.findall(r"^#   (kubectl .*|moveFirst\S*)$", self.summary, re.MULTILINE):
+        for line in re.findall(r"^#   (kubectl .*|helm .*)$", self.summary, re.MULTILINE):
             yield shlex.split(line)
 
 
@@ -109,8 +109,8 @@ def follow(stage: DirectStage, words: list[str], advice: Advice, stack: ExitStac
                 stage.api.patch("NodePool", name, {"metadata": {"labels": {key: value}}})
         case ["kubectl", "apply", "-f", "policies.yaml"]:
             stage.api.apply_objects(*advice.policies)
-        case [values]:
-            protects = "drain.protectLastReplica=true" in values.split(",")
+        case ["helm", *_, values]:
+            protects = "recommended=true" in values.split(",")
             stack.callback(install_graceful_drain(stage, protect_last_replica=protects).die)
         case _:
             pytest.fail(f"The test does not know the command {words}.")

@@ -96,16 +96,16 @@ def auto_mode(life: str) -> Object:
     ("max_age", "nodepool", "expected"),
     [
         (
-            "336h",
+            "337h",
             pool(),
-            "no effect. To fix this, raise expireAfter to 504h, or lower maxAge to 168h.",
+            "no effect. To fix this, raise expireAfter to 505h, or lower maxAge to 168h.",
         ),
         (
             "330h",
             pool(),
             "may get no other before it expires. To fix this, raise expireAfter to 498h",
         ),
-        ("336h", auto_mode("336h"), "To fix this, lower maxAge to 168h."),
+        ("337h", auto_mode("336h"), "To fix this, lower maxAge to 168h."),
         ("400h", auto_mode("100h"), "To fix this, remove maxAge."),
     ],
 )
@@ -113,6 +113,16 @@ def test_a_max_age_without_a_reserve_gets_a_finding(
     max_age: str, nodepool: Object, expected: str
 ) -> None:
     assert expected in findings(policy(maxAge=max_age), nodepool)["MaxAgeWithoutReserve"]
+
+
+def test_a_max_age_that_equals_expire_after_is_described_without_a_warning() -> None:
+    objects = (policy(maxAge="336h"), pool())
+    assert findings(*objects) == {}
+    assert "a blocked node has no reserve" in " ".join(run("check", *objects).stdout.split())
+
+
+def test_a_retired_nodepool_needs_no_reserve() -> None:
+    assert "MaxAgeWithoutReserve" not in findings(policy(maxAge="330h"), pool(limits={"cpu": 0}))
 
 
 def test_a_max_age_below_the_gap_between_windows_gets_a_finding_that_blocks_nothing() -> None:

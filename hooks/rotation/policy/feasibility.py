@@ -26,6 +26,11 @@ from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
 AUTO_MODE_MAX_LIFETIME: Final = timedelta(days=21)
 """The maximum lifetime of a node in EKS Auto Mode, including the time to drain the node."""
 _RECOMMENDED_CHANCES: Final = 2
+_ONE_CHANCE: Final = warning(
+    Code.K_BELOW_TWO,
+    "minRotationChances is 1, so a node that misses one maintenance window may expire "
+    "before the next window. Set minRotationChances to 2.",
+)
 _NODES: Final = "nodes"
 _RESOURCES_OF_EVERY_NODE: Final = frozenset({"cpu", "memory"})
 
@@ -95,12 +100,9 @@ def fatal_findings_of_pool(policy: Policy, pool: Pool, schedule: Schedule) -> It
 
 def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
     """Yield warnings about settings of the RotationPolicy that are risky for any NodePool."""
-    if policy.chances == 1:
-        yield warning(
-            Code.K_BELOW_TWO,
-            "minRotationChances is 1, so a node that misses one maintenance window may expire "
-            "before the next window. Set minRotationChances to 2.",
-        )
+    # Under `ageThreshold: calendar`, the NodePool decides whether that is a risk worth avoiding.
+    if policy.chances == 1 and not policy.by_calendar:
+        yield _ONE_CHANCE
     if policy.retry_backoff < policy.ready_timeout:
         yield warning(
             Code.RETRY_BACKOFF_SHORT,
@@ -161,7 +163,9 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
     """
     grace = pool.termination_grace_period
     estimate = policy.drain_estimate
-    if grace is None:
+    # A move has its own time limits, and empties the node before Karpenter drains it. A Pod that would
+    # block the drain forever is reported as DrainCannotEnd.
+    if grace is None and not policy.move_first:
         yield warning(
             Code.TGP_UNSET,
             "The NodePool has no terminationGracePeriod, so a drain has no time limit. "
@@ -204,6 +208,8 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
     lifetime = schedule.expire_after
     age = schedule.age_threshold
     chances = schedule.chances
+    if policy.by_calendar and policy.chances == 1 and _should_have_second_chance(schedule):
+        yield _ONE_CHANCE
     if policy.by_calendar and lifetime is not None and schedule.windows_in_life < policy.chances:
         needed = format_manifest_duration(schedule.window_lead + schedule.max_rotation_time)
         yield warning(
@@ -229,6 +235,14 @@ def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:
             "windows that minRotationChances requires. "
             + _lower_age_advice(schedule, lifetime, policy.chances),
         )
+
+
+def _should_have_second_chance(schedule: Schedule) -> bool:
+    # A node that misses its window before maxAge already has another one.
+    if schedule.windows_in_reserve:
+        return False
+    # With fewer windows, a second chance is impossible, or replaces each node in its first window.
+    return schedule.windows_in_life > _RECOMMENDED_CHANCES
 
 
 def low_age_threshold_warning(

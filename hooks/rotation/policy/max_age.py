@@ -12,6 +12,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.windows import WindowFigures
 
 _MIN_RESERVE: Final = timedelta(days=7)
@@ -58,11 +59,17 @@ def max_age_findings(timetable: Timetable) -> Iterator[Finding]:
             _FIELD,
         )
     expire_after = schedule.expire_after
+    # A retired NodePool gets no new node that a longer expireAfter would apply to.
+    if is_retired(timetable.pool):
+        return
+    # Both limits agree, so the nodes keep maxAge, and get their minRotationChances before they expire.
+    if max_age == expire_after:
+        return
     if expire_after is not None and not schedule.windows_in_reserve:
         effect = (
             "A node that misses its last window before maxAge may get no other before it expires."
         )
-        if max_age >= expire_after:
+        if max_age > expire_after:
             effect = "Nodes expire by that age, so maxAge has no effect."
         yield warning(
             Code.MAX_AGE_WITHOUT_RESERVE,

@@ -57,7 +57,8 @@ def policies_yaml(suggestion: Suggestion) -> str:
     return "\n---\n".join("\n".join(_document(suggestion, draft)) for draft in suggestion.drafts)
 
 
-def _manifest(suggestion: Suggestion, draft: Draft) -> Fields:
+def policy_manifest(suggestion: Suggestion, draft: Draft) -> Fields:
+    """Return the RotationPolicy object of one suggested policy."""
     manifest = manifest_of(draft.policy, draft.replaced)
     for original in suggestion.cluster.inputs.policy_manifests:
         if draft.origin and original["metadata"]["name"] == draft.origin.name:
@@ -80,7 +81,7 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
         DEFAULT_WINDOW,
     ):
         comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
-    for line in yaml_lines(_manifest(suggestion, draft)):
+    for line in yaml_lines(policy_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
         yield f"{line} # {printable(comment)}" if comment else line
 
@@ -116,6 +117,12 @@ def details_text(suggestion: Suggestion) -> str:
     if len(verdict_text(suggestion).splitlines()) + len(lines) > SCREEN_HEIGHT:
         lines = _detail_lines(suggestion, _with_template_steps_merged(suggestion), unsolved)
     return "\n".join(lines)
+
+
+def outlook_text(suggestion: Suggestion) -> str:
+    """Return the summary without the steps, for a user who does not take them by hand."""
+    details = _detail_lines(suggestion, (), _describe_unsolved(suggestion))
+    return "\n".join((verdict_text(suggestion), *details))
 
 
 def _with_template_steps_merged(suggestion: Suggestion) -> Sequence[Step]:
@@ -156,12 +163,16 @@ def _detail_lines(
         *suggestion.drift,
     )
     lines = [line for text in decisions for line in _comment(text)]
-    for number, step in enumerate(steps, 1):
-        need = "Required" if step.required else "Optional"
-        lines += _comment(f"{number}. {need}: {step.message}{':' if step.commands else ''}")
-        lines += (f"#   {printable(command)}" for command in step.commands)
+    lines += _step_lines(steps)
     texts = (*unsolved, *_describe_findings(suggestion), *suggestion.notes)
     return lines + [line for text in texts for line in _comment(text)]
+
+
+def _step_lines(steps: Sequence[Step]) -> Iterator[str]:
+    for number, step in enumerate(steps, 1):
+        need = "Required" if step.required else "Optional"
+        yield from _comment(f"{number}. {need}: {step.message}{':' if step.commands else ''}")
+        yield from (f"#   {printable(command)}" for command in step.commands)
 
 
 def _describe_unsolved(suggestion: Suggestion) -> list[str]:
@@ -356,7 +367,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "withoutChanges": measure_fields(suggestion.comparison.alone.total),
             "suggested": measure_fields(suggestion.comparison.expected.total),
         },
-        "policies": [_manifest(suggestion, draft) for draft in suggestion.drafts],
+        "policies": [policy_manifest(suggestion, draft) for draft in suggestion.drafts],
         "nodePools": [
             {
                 "nodePool": each.pool.name,

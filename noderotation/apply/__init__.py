@@ -1,0 +1,1 @@
+"""Makes the changes of ``noderotation suggest --apply``, and those of ``sweep --unblock-drift``."""

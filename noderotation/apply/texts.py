@@ -1,0 +1,155 @@
+"""Describe what ``--apply`` is about to change, and what is left to do afterwards."""
+
+from __future__ import annotations
+
+import shlex
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from forecast.suggest.suggestion import Suggestion
+from forecast.wording import local, named_pools
+from hooks.rotation.policy.windows import next_opening, open_occurrence
+from noderotation.apply.edits import Edit
+from noderotation.apply.proposal import Proposal
+from noderotation.apply.readiness import why_not_ready
+from noderotation.apply.writer import Writer
+from noderotation.output.words import zone_of
+
+
+def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
+    """Yield each edit under a heading. NodePools with the same change share one."""
+    alike = defaultdict(list)
+    for edit in edits:
+        alike[edit.is_policy and edit.name, edit.manager, tuple(edit.diff())].append(edit)
+    for (_, manager, diff), group in alike.items():
+        first = group[0]
+        subject = first.title
+        if len(group) > 1:
+            subject = named_pools([edit.name for edit in group], len(group))
+        yield ""
+        if manager:
+            yield f"{manager} manages {subject}, so make this change in Git:"
+        else:
+            yield f"{'Create' if first.before is None else 'Change'} {subject}:"
+        yield from diff
+
+
+def effect_lines(proposal: Proposal) -> Iterator[str]:
+    """Yield what the changes are for, and when they take effect."""
+    suggestion = proposal.suggestion
+    if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.writes):
+        yield (
+            "A disruption budget for Drifted leaves drifted nodes to noderotation. One for Underutilized"
+            " pauses consolidation around the windows (in UTC). If you keep the NodePools in files, add"
+            " the budgets there too."
+        )
+    if not suggestion.cluster.fleet.graceful_drain:
+        yield (
+            "The graceful drain is not installed, so a Deployment with one replica is down while its Pod"
+            " moves. The chart value recommended=true installs it."
+        )
+    yield from git_lines(proposal)
+    yield from _window_lines(suggestion)
+
+
+def _window_lines(suggestion: Suggestion) -> Iterator[str]:
+    policies = [draft.policy for draft in suggestion.drafts]
+    if any(open_occurrence(policy.windows, suggestion.now) for policy in policies):
+        yield "A maintenance window is open now, so rotations can start at once."
+        return
+    openings = {at: each for each in policies if (at := next_opening(each.windows, suggestion.now))}
+    if openings:
+        first = min(openings)
+        when = local(first, zone_of(openings[first]), "%a %d %b %H:%M %Z")
+        yield f"The next maintenance window opens on {when}."
+
+
+def git_lines(proposal: Proposal) -> Iterator[str]:
+    """Yield what is true until the changes for Git have reached the cluster."""
+    if not proposal.for_git:
+        return
+    yield f"Left for you to change in Git: {_titles(proposal.for_git)}."
+    members = [each for draft in proposal.suggestion.drafts for each in draft.members]
+    pools = {edit.name for edit in proposal.for_git if not edit.is_policy}
+    drifting = pools & {each.pool.name for each in members if each.takes_over_drift}
+    if proposal.postponed:
+        yield (
+            f"Nothing was changed, because it is not safe to write {_titles(proposal.postponed)} before"
+            " that. Run this command again as soon as your change is in the cluster."
+        )
+        if drifting:
+            yield (
+                "Between your change and that run, nothing replaces the drifted nodes of"
+                f" {named_pools(drifting)}."
+            )
+    elif drifting and not proposal.waits_for_git:
+        yield (
+            f"The policy rotates the nodes of {named_pools(drifting)} even without that change. But until"
+            " you make it, Karpenter also replaces drifted nodes at any hour, and can consolidate nodes"
+            " during a rotation."
+        )
+
+
+def optional_lines(suggestion: Suggestion, kubectl: Sequence[str]) -> Iterator[str]:
+    """Yield the steps that are left to the user. ``kubectl`` is that command with its flags."""
+    for step in (step for step in suggestion.steps if not step.required):
+        yield ""
+        yield f"Optional: {step.message}:"
+        yield from (
+            f"  {shlex.join(kubectl)}{each.removeprefix('kubectl')}" for each in step.commands
+        )
+
+
+def stopped_lines(
+    proposal: Proposal, writer: Writer, ready: Sequence[str], kubectl: Sequence[str]
+) -> Iterator[str]:
+    """Yield what an unfinished run has applied, and how to continue or undo it.
+
+    ``ready`` names the policies that were seen to be Ready. ``kubectl`` is that command with its flags.
+    """
+    sent = [e for e in proposal.writes if e in writer.applied or e is writer.unconfirmed]
+    if not sent:
+        yield "Nothing was changed."
+    else:
+        for label, edits in (
+            ("Applied", writer.applied),
+            ("Sent without an answer, so possibly applied", sent[len(writer.applied) :]),
+            ("Not applied", proposal.writes[len(sent) :]),
+        ):
+            if edits:
+                yield f"{label}: {_titles(edits)}."
+    blocked = list(_blocked_pools(proposal.suggestion, sent, ready))
+    if blocked:
+        yield (
+            f"Warning: Karpenter's drift is blocked in {named_pools(blocked, len(blocked))}. Until a"
+            " policy with rotateDrifted is Ready, nothing replaces drifted nodes there."
+        )
+    yield "To continue, run this command again. It makes only the changes that are missing."
+    if sent:
+        yield "To undo the changes instead, run:"
+        yield from (f"  {shlex.join([*kubectl, *e.undo_arguments()])}" for e in reversed(sent))
+    elif blocked:
+        yield 'To unblock drift instead, remove the disruption budget {nodes: "0", reasons: [Drifted]}.'
+
+
+def _blocked_pools(
+    suggestion: Suggestion, sent: Sequence[Edit], ready: Sequence[str]
+) -> Iterator[str]:
+    """Yield the NodePools whose drift is blocked, also by an earlier run, and that lack a working policy."""
+    edited = {edit.name for edit in sent if not edit.is_policy}
+    stored = suggestion.cluster.inputs.policy_manifests
+    working = {each["metadata"]["name"] for each in stored if not why_not_ready(each)}
+    working -= {edit.name for edit in sent if edit.is_policy}
+    for draft in suggestion.drafts:
+        if draft.policy.name in ready:
+            continue
+        for each in draft.members:
+            current = each.current
+            if current and current.rotate_drifted and current.name in working:
+                continue
+            if each.pool.drift_is_held or (each.takes_over_drift and each.pool.name in edited):
+                yield each.pool.name
+
+
+def _titles(edits: Iterable[Edit]) -> str:
+    return ", ".join(edit.title for edit in edits)

@@ -1,0 +1,99 @@
+"""Hand drifted nodes back to Karpenter, for ``noderotation sweep``."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+
+from forecast.nodepool_budgets import parse_disruption
+from forecast.unblocking import unblocking_of
+from hooks import names
+from hooks.cluster.admin import AdminClient
+from hooks.cluster.bulk import Failure
+from hooks.cluster.errors import ClusterError, NotServed, Refused
+from hooks.protocol.nodepool_file import parse_nodepool_file
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.policy import Policy
+from noderotation.apply.edits import Edit
+from noderotation.apply.writer import Writer
+from noderotation.output.compact_yaml import yaml_line
+
+
+@dataclass(slots=True)
+class Unblocked:
+    """What has happened to the disruption budgets of the NodePools, or would happen in a dry run."""
+
+    edits: list[Edit] = field(default_factory=list)
+    for_git: list[Edit] = field(default_factory=list)
+    blocked: list[str] = field(default_factory=list)
+    """The NodePools in which Karpenter still replaces no drifted node."""
+    notes: list[str] = field(default_factory=list)
+    failures: list[Failure] = field(default_factory=list)
+
+
+def find_blocked(cluster: AdminClient) -> Unblocked:
+    """Return the NodePools whose drift is blocked, and change nothing."""
+    # The sweep has listed the NodePools too, and reports if that fails.
+    with suppress(ClusterError):
+        pools = [parse_nodepool_file(each).pool for each in cluster.list_nodepools()]
+        return Unblocked(blocked=[pool.name for pool in pools if pool.drift_is_held])
+    return Unblocked()
+
+
+def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
+    """Remove the recommended disruption budgets from each NodePool that no other tool manages."""
+    try:
+        pools = cluster.list_nodepools()
+        policies = _remaining_policies(cluster)
+    except NotServed:
+        return Unblocked()
+    except ClusterError as error:
+        return Unblocked(failures=[Failure(names.NODEPOOL_KIND, "*", str(error))])
+    result = Unblocked()
+    for stored in pools:
+        pool = parse_nodepool_file(stored).pool
+        change = unblocking_of(
+            parse_disruption(stored), pool.termination_grace_period, policies, datetime.now(UTC)
+        )
+        is_blocked = pool.drift_is_held
+        if change.removed:
+            patch = {"spec": {"disruption": {"budgets": change.budgets}}}
+            edit = Edit(names.NODEPOOL_KIND, pool.name, stored, patch)
+            if _make(cluster, edit, result, dry_run=dry_run):
+                is_blocked = bool(change.other_blocks)
+        if is_blocked:
+            result.blocked.append(pool.name)
+        for budgets, effect in (
+            (change.other_blocks, "blocks drift"),
+            (change.other_pauses, "pauses consolidation"),
+        ):
+            result.notes += (
+                f"NodePool {pool.name} keeps the disruption budget {yaml_line(each)}, which {effect},"
+                " because it seems to be your own."
+                for each in budgets
+            )
+    return result
+
+
+def _make(cluster: AdminClient, edit: Edit, result: Unblocked, *, dry_run: bool) -> bool:
+    """Make the edit if possible, add the outcome to ``result``, and return whether it was made."""
+    if edit.manager:
+        result.for_git.append(edit)
+        return False
+    try:
+        if not dry_run:
+            Writer(cluster.connection).write(edit)
+    except ClusterError as error:
+        result.failures.append(Failure(edit.kind, edit.name, str(error)))
+        return False
+    result.edits.append(edit)
+    return True
+
+
+def _remaining_policies(cluster: AdminClient) -> list[Policy]:
+    # The CRD, or the permission to read its objects, may have been uninstalled already.
+    with suppress(NotServed, Refused):
+        parsed = map(parse_policy, cluster.list_policies())
+        return [policy for policy in parsed if isinstance(policy, Policy)]
+    return []

@@ -1,0 +1,111 @@
+"""``noderotation sweep --unblock-drift``."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from forecast.recommended import DRIFT_BUDGET
+from tests.cli.conftest import Run
+from tests.cli.installed import put
+from tests.cli.test_suggest_apply import BY_HELM, OWN, PAUSE, refuse
+from tests.cluster.standin import StandIn
+from tests.cluster.things import POOLS
+from tests.forecast.dumps import Object, pool
+from tests.forecast.test_suggest_no_worse import follow
+from tests.manifest_files import the
+from tests.support.mergepatch import merged
+
+UNBLOCK = ("sweep", "--unblock-drift")
+BY_DAY = {"schedule": "0 9 * * *", "duration": "8h"}
+USERS: list[Object] = [
+    OWN,
+    PAUSE | BY_DAY,
+    DRIFT_BUDGET | BY_DAY,
+    {"nodes": "0", "reasons": ["Empty"]},
+]
+
+
+def with_budgets(*budgets: Object, name: str = "api") -> Object:
+    return pool(name, disruption={"budgets": list(budgets)})
+
+
+def budgets_in(server: StandIn, name: str = "api") -> Any:
+    return server.objects[f"{POOLS}/{name}"]["spec"]["disruption"]["budgets"]
+
+
+@pytest.mark.parametrize(
+    ("flags", "has_crds"),
+    [
+        ("--timezone Europe/Berlin", False),
+        ("--timezone Asia/Kathmandu --days Mon-Fri --start 22:30 --end 04:00", False),
+        ("--recreate api", False),
+        ("--start 02:07 --end 05:00 --provisioning 40m", True),
+    ],
+)
+def test_it_removes_exactly_what_suggest_has_added(
+    server: StandIn, run: Run, *, flags: str, has_crds: bool
+) -> None:
+    put(server, *follow([with_budgets(*USERS)], flags)[0])
+    assert len(budgets_in(server)) == len(USERS) + 2
+    if not has_crds:
+        server.stop_serving("/apis/noderotation.io", "/apis/metacontroller")
+    done = run(*UNBLOCK)
+    assert (done.exit_code, budgets_in(server)) == (0, USERS)
+    assert "which pauses consolidation, because it seems to be your own" in done.stderr
+    assert (run(*UNBLOCK).stdout, len(server.writes())) == ("There is nothing to remove.\n", 1)
+
+
+def test_karpenters_default_takes_the_place_of_an_empty_list(server: StandIn, run: Run) -> None:
+    put(server, with_budgets(DRIFT_BUDGET, PAUSE), with_budgets(name="web"))
+    assert '+     - {nodes: "10%"}' in run(*UNBLOCK).stdout
+    assert (budgets_in(server), budgets_in(server, "web")) == ([{"nodes": "10%"}], [])
+
+
+def test_a_wider_block_stays_and_is_reported(server: StandIn, run: Run) -> None:
+    put(server, with_budgets({"nodes": "0"}, DRIFT_BUDGET))
+    done = run(*UNBLOCK)
+    assert (done.exit_code, budgets_in(server)) == (3, [{"nodes": "0"}])
+    assert '{nodes: "0"}, which blocks drift' in done.stderr
+
+
+def test_a_managed_nodepool_gets_a_change_for_git(server: StandIn, run: Run) -> None:
+    put(server, merged(with_budgets(OWN, DRIFT_BUDGET), {"metadata": BY_HELM}))
+    done = run(*UNBLOCK)
+    assert (done.exit_code, server.writes()) == (3, [])
+    assert "Helm manages NodePool api" in done.stdout
+    assert '-     - {nodes: "0", reasons: [Drifted]}' in done.stdout
+    result = json.loads(run(*UNBLOCK, "-o", "json").stdout)
+    assert (result["driftBlocked"], result["budgetChanges"][0]["managedBy"]) == (["api"], "Helm")
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "text"),
+    [
+        (("sweep",), 0, "Drift is still blocked in NodePool api"),
+        ((*UNBLOCK, "--dry-run"), 0, "disruption budgets would be removed"),
+        ((*UNBLOCK, "--only-graceful-drain"), 2, "Remove --unblock-drift"),
+    ],
+)
+def test_other_flags_keep_the_budgets(
+    server: StandIn, run: Run, words: tuple[str, ...], status: int, text: str
+) -> None:
+    put(server, with_budgets(OWN, DRIFT_BUDGET))
+    done = run(*words)
+    assert (done.exit_code, server.writes()) == (status, [])
+    assert text in done.output
+
+
+def test_drift_stays_blocked_while_noderotation_runs(server: StandIn, run: Run) -> None:
+    put(server, with_budgets(DRIFT_BUDGET), the("DecoratorController", None, "node-rotation"))
+    assert (run(*UNBLOCK).exit_code, server.writes()) == (1, [])
+
+
+def test_a_refusal_does_not_stop_the_other_nodepools(server: StandIn, run: Run) -> None:
+    put(server, *(with_budgets(OWN, DRIFT_BUDGET, name=name) for name in ("api", "web")))
+    refuse(server, "api")
+    done = run(*UNBLOCK)
+    assert (done.exit_code, budgets_in(server, "web")) == (1, [OWN])
+    assert "still blocked in NodePool api," in done.stderr
