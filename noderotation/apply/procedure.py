@@ -53,7 +53,7 @@ def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> i
                 print_text("\n".join(("", *texts.git_lines(proposal))))
                 return EXIT_INCOMPLETE
             _write(cluster, proposal, writer, asks=asks)
-            for name in (draft.policy.name for draft in suggestion.drafts):
+            for name in proposal.awaited:
                 print_text(f"Waiting until RotationPolicy {name} is Ready.")
                 wait_until_ready(cluster.connection, name)
                 ready.append(name)
@@ -123,14 +123,13 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
     except KeyboardInterrupt:
         status = EXIT_INTERRUPTED
     if status in {EXIT_FAILED, EXIT_INTERRUPTED}:
-        cause = "Interrupted. The policies are Ready, but the installation is not verified."
+        cause = "Interrupted. The policies are in place, but the installation is not verified."
         if status == EXIT_FAILED:
             cause = (
-                "Error: The policies are Ready, but a check has failed. Until you fix its cause, nothing"
+                "Error: The policies are in place, but a check has failed. Until you fix its cause, nothing"
                 " may replace the drifted nodes of NodePools in which Karpenter's drift is blocked."
             )
-        ready = [draft.policy.name for draft in suggestion.drafts]
-        lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
+        lines = texts.stopped_lines(proposal, writer, proposal.awaited, access.kubectl(cluster))
         print_text("\n".join(("", cause, *texts.git_lines(proposal), *lines)), err=True)
         return status
     # A changed template would let Karpenter replace all nodes of a NodePool that lacks its budgets.
@@ -140,7 +139,7 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
     left = list(texts.git_lines(proposal))
     if suggestion.is_bad:
         left.append("The policies do not solve everything. The first lines above say what remains.")
-    closing = "The policies are Ready. `noderotation status` shows what happens next."
+    closing = "The policies are in place. `noderotation status` shows what happens next."
     print_text("\n".join(("", closing, *left)))
     return EXIT_INCOMPLETE if left else status
 

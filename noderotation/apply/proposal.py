@@ -39,6 +39,15 @@ class Proposal:
         """The edits that a later run makes."""
         return self.own if self.waits_for_git else ()
 
+    @property
+    def awaited(self) -> list[str]:
+        """The policies that should become Ready. The user's own may have an error that stays."""
+        rows = self.suggestion.findings
+        broken = {row.policy for row in rows if row.finding.severity == "fatal"}
+        return [
+            each.policy.name for each in self.suggestion.drafts if each.policy.name not in broken
+        ]
+
 
 def proposal_of(suggestion: Suggestion) -> Proposal:
     """Return the edits for the required steps."""
