@@ -26,7 +26,7 @@ def run_karpenter_alone(seed: int) -> list[Change]:
     def allow_drift(pool: Obj) -> None:
         pool["spec"]["disruption"]["budgets"] = [{"nodes": DEFAULT_BUDGET}]
 
-    cluster = shop_cluster(seed)
+    cluster = shop_cluster(seed, manifests.node_pool())
     try:
         cluster.run(lambda: False, schedule.ALL_EXPIRED - schedule.BEGIN)
         images = NodeImages(cluster.store, cluster.at)

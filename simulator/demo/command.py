@@ -21,15 +21,22 @@ from hooks.telemetry.log import configure
 from noderotation.flags.shared import output_flag
 from simulator.demo.historyfile import HistoryFile
 from simulator.demo.page import page
+from simulator.demo.recommended import RecommendedDemo
 from simulator.demo.reportview import show_report
 from simulator.demo.run import Demo, Outcome
 from simulator.demo.view import Screen, screen
+from simulator.demo.withfaults import FaultsDemo
 
 PAGE = Path("noderotation-demo.html")
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 
 
 @click.command(name="demo")
+@click.option(
+    "--scenario",
+    type=click.Choice(["recommended", "faults"]),
+    help="What to show. The default is recommended, or faults with --output json.",
+)
 @click.option(
     "--seed",
     type=int,
@@ -71,25 +78,37 @@ _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
     help="Multiply the pauses in the demo by FACTOR. Use 2 for more time to read, or 0 for no pauses.",
 )
 def command(
-    *, seed: int, no_page: bool, history: Path | None, log: Path | None, output: str, pace: float
+    *,
+    scenario: str | None,
+    seed: int,
+    no_page: bool,
+    history: Path | None,
+    log: Path | None,
+    output: str,
+    pace: float,
 ) -> None:
     """Watch noderotation rotate a simulated NodePool, in about a minute.
 
-    The demo needs no cluster and does not touch yours. You see noderotation rotate twelve nodes despite
-    simulated failures, stop when a node image is broken, and then bring back a Pod that has tried that
-    image. The demo ends with a comparison to Karpenter without noderotation.
+    The demo needs no cluster and does not touch yours. You see the recommended set-up replace twelve
+    nodes, and then bring back the Pods that cannot start on a broken machine image. The scenario
+    "faults" instead begins with a policy's default settings, and injects failures into the rotations.
+    Both end with a comparison to Karpenter without noderotation.
 
     At the end, the demo checks that noderotation followed its safety rules in the simulation, for
     example that rotations started only in maintenance windows. The exit status is 0 if all checks
     pass, and 1 if a check fails.
     """
+    if scenario is None:
+        # Scripts rely on the member badImage of the JSON report, which only this scenario fills.
+        scenario = "faults" if output == "json" else "recommended"
     with ExitStack() as stack:
         file = None if history is None else stack.enter_context(_claim(history))
         stack.enter_context(_logging_to(log))
         stack.enter_context(_ended_by_signals())
         console = Console(highlight=False)
         shown = Screen() if output == "json" else screen(console)
-        demo = Demo(seed, shown, pace if output == "text" else 0)
+        kind = FaultsDemo if scenario == "faults" else RecommendedDemo
+        demo = kind(seed, shown, pace if output == "text" else 0)
         try:
             outcome = _kept(demo, file)
             if output == "json":
@@ -114,7 +133,7 @@ def command(
 def _leave_page(outcome: Outcome) -> None:
     """Write the plan as an HTML page. A failure is reported, but does not change the exit status."""
     try:
-        PAGE.write_text(page(outcome.history), encoding="utf-8")
+        PAGE.write_text(page(outcome), encoding="utf-8")
     except OSError as error:
         click.echo(f"Cannot write {PAGE}: {error.strerror}.", err=True)
     else:

@@ -13,7 +13,7 @@ from typing import Any, Final
 from hooks import names
 from simulator.demo import manifests, schedule
 from simulator.verdict.history import Change, Moment, Object, replay
-from simulator.verdict.queries import World, is_leaving, is_ready, label
+from simulator.verdict.queries import World, is_leaving, is_ready, label, node_of
 
 _INSTALLED: Final = (schedule.INSTALLED - schedule.BEGIN).total_seconds()
 _FILLS_A_NODE: Final = frozenset(workload.name for workload in manifests.WORKLOADS)
@@ -100,13 +100,16 @@ def _measure_replacement(moments: Iterator[Moment], figures: Figures) -> None:
         elif _starts_a_drain(moment):
             first_drain = first_drain or change.at
             figures.drained_in_window += _is_in_a_window(change)
-            figures.drained_without_replacement += not _has_replacement(world, change.object)
+            if not _have_pods_moved(world, change.object):
+                figures.drained_without_replacement += not _has_replacement(world, change.object)
     figures.nodes_created = len(created)
 
 
 def _measure_bad_image(moments: Iterator[Moment], figures: Figures) -> None:
     for moment in moments:
-        figures.bad_image_drains += _starts_a_drain(moment)
+        # The successor that a returned Pod leaves behind is empty, so its deletion is no drain.
+        if _starts_a_drain(moment) and not _is_empty_bad_node(moment.world, moment.change.object):
+            figures.bad_image_drains += 1
         unavailable = sum(lacking for _, lacking in shop_workloads(moment.world))
         figures.bad_image_unavailable_pods = max(figures.bad_image_unavailable_pods, unavailable)
 
@@ -121,6 +124,20 @@ def _starts_a_drain(moment: Moment) -> bool:
 def _is_in_a_window(change: Change) -> bool:
     at = schedule.BEGIN + timedelta(seconds=change.at)
     return any(window.start <= at < window.end for window in schedule.WINDOWS)
+
+
+def _is_empty(world: World, claim: Object) -> bool:
+    return all(pod["spec"].get("nodeName") != node_of(claim) for pod in shop_pods(world))
+
+
+def _is_empty_bad_node(world: World, claim: Object) -> bool:
+    return claim.get("status", {}).get("imageID") == manifests.BAD_IMAGE and _is_empty(world, claim)
+
+
+def _have_pods_moved(world: World, claim: Object) -> bool:
+    """Return whether the shop runs with all of its Pods Ready, and with none on the NodeClaim's node."""
+    lacking = [count for _, count in shop_workloads(world)]
+    return bool(lacking) and not any(lacking) and _is_empty(world, claim)
 
 
 def _has_replacement(world: World, claim: Object) -> bool:

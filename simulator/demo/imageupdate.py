@@ -1,7 +1,7 @@
 """The second part of the demo, in which an administrator rolls out a bad image and then rolls it back.
 
 Nodes with the bad image become Ready, but the workload Pods on them never do. This module only changes the
-cluster. :mod:`.imageverdict` judges how noderotation responded.
+cluster. :mod:`.imageverdict` or :mod:`.moveverdict` judges how noderotation responded.
 """
 
 from __future__ import annotations

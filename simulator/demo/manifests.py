@@ -46,6 +46,8 @@ REQUESTS: Final = {"cpu": "2500m", "memory": "1Gi"}
 LITTLE: Final = {"cpu": "500m", "memory": "256Mi"}
 """The requests of the single-replica Deployment. Two of its Pods fit next to any other Pod, because
 Karpenter counts both the old Pod and the new Pod."""
+ESTIMATES: Final = {"provisioningEstimate": "2m", "drainEstimate": "3m"}
+"""The policy's estimates for the simulated machines, which are faster than real ones."""
 AGENT: Final = "agent"
 GOOD_IMAGE: Final = "image-v1"
 BAD_IMAGE: Final = "image-v2"
@@ -67,8 +69,8 @@ def node_class() -> Obj:
     }
 
 
-def node_pool() -> Obj:
-    """Return the NodePool. Its nodes expire after twenty days, and drain within ten minutes."""
+def node_pool(lifetime: timedelta = LIFETIME) -> Obj:
+    """Return the NodePool. Its nodes expire after ``lifetime``, and drain within ten minutes."""
     requirements = {
         "karpenter.kwok.sh/instance-cpu": ["4"],
         "kubernetes.io/arch": ["amd64"],
@@ -83,7 +85,7 @@ def node_pool() -> Obj:
                 {"key": key, "operator": "In", "values": values}
                 for key, values in requirements.items()
             ],
-            "expireAfter": f"{LIFETIME // timedelta(hours=1)}h",
+            "expireAfter": f"{lifetime // timedelta(hours=1)}h",
             "terminationGracePeriod": "10m",
         },
     }
@@ -159,11 +161,7 @@ def policy() -> Obj:
             "nodePoolSelector": {"matchLabels": {"workload": POOL}},
             "maintenanceWindows": windows,
             "rotateDrifted": True,
-            "surge": {
-                "cooldownAfter": "15m",
-                "provisioningEstimate": "2m",
-                "drainEstimate": "3m",
-            },
+            "surge": {"cooldownAfter": "15m", **ESTIMATES},
         },
     }
 

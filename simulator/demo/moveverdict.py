@@ -1,8 +1,9 @@
-"""Judges the third part of the demo from its history: one Pod must try the bad image, and come back."""
+"""Judges the last part of each scenario from its history: a Pod that tries the bad image must come back."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from hooks.rotation.model.reasons import Reason
@@ -15,9 +16,6 @@ from simulator.verdict.lifecycle import nothing_left
 from simulator.verdict.operators import forbidden_stay, operators_marks_kept
 from simulator.verdict.queries import is_leaving, is_ready, label
 from simulator.verdict.windows import inside_the_windows
-
-_BEGINS: Final = (schedule.MOVE_WINDOW.start - schedule.BEGIN).total_seconds()
-_ROLLED_BACK: Final = (schedule.MOVE_ROLLBACK - schedule.BEGIN).total_seconds()
 
 
 @dataclass(slots=True)
@@ -46,11 +44,11 @@ class MoveOutcome:
         }
 
 
-def move_outcome(case: Case) -> MoveOutcome:
-    """Return what happened between the second image update and its rollback."""
+def move_outcome(case: Case, update: datetime, rollback: datetime) -> MoveOutcome:
+    """Return what happened between an image update and its rollback."""
     outcome = MoveOutcome()
     for moment in case.moments():
-        if _BEGINS <= moment.change.at < _ROLLED_BACK:
+        if update <= schedule.BEGIN + timedelta(seconds=moment.change.at) < rollback:
             _note_change(moment, outcome)
             _note_health(moment, outcome)
     return outcome
@@ -83,10 +81,24 @@ def _note_health(moment: Moment, outcome: MoveOutcome) -> None:
 
 def one_pod_came_back(case: Case) -> list[str]:
     """Check that one Pod tried the bad image and returned, and that no node and no service was lost."""
-    outcome = move_outcome(case)
-    found = [f"NodeClaim {name} was deleted while the image was bad" for name in outcome.drained]
+    outcome = move_outcome(case, schedule.MOVE_WINDOW.start, schedule.MOVE_ROLLBACK)
+    found = _failures_of_the_return(outcome)
     if len(outcome.evicted) != 1:
         found.append(f"{len(outcome.evicted)} Pods tried the bad image, instead of 1")
+    return found
+
+
+def every_pod_came_back(case: Case) -> list[str]:
+    """Check that Pods tried the bad image one at a time and returned, and that nothing was lost."""
+    outcome = move_outcome(case, schedule.IMAGE_WINDOW.start, schedule.IMAGE_ROLLBACK)
+    found = _failures_of_the_return(outcome)
+    if outcome.most_unavailable_pods != 1:
+        found.append(f"{outcome.most_unavailable_pods} Pods were unavailable at once, instead of 1")
+    return found
+
+
+def _failures_of_the_return(outcome: MoveOutcome) -> list[str]:
+    found = [f"NodeClaim {name} was deleted while the image was bad" for name in outcome.drained]
     if outcome.has_outage:
         found.append("a workload had no Ready Pod")
     if not outcome.is_back:
@@ -98,7 +110,6 @@ def one_pod_came_back(case: Case) -> list[str]:
 
 _CHECKS: Final[tuple[Check, ...]] = (
     *ALWAYS,
-    one_pod_came_back,
     *ANSWERS,
     inside_the_windows,
     operators_marks_kept,
@@ -108,5 +119,10 @@ _CHECKS: Final[tuple[Check, ...]] = (
 
 
 def judge_move(case: Case) -> list[Violation]:
-    """Return the violations in the history of a demo that has run all three of its parts."""
-    return violations(case, _CHECKS)
+    """Return the violations in the whole history of the scenario ``faults``."""
+    return violations(case, (*_CHECKS, one_pod_came_back))
+
+
+def judge_way_back(case: Case) -> list[Violation]:
+    """Return the violations in the whole history of the scenario ``recommended``."""
+    return violations(case, (*_CHECKS, every_pod_came_back))

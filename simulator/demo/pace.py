@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from simulator.demo.view import Screen
 
 UNDER_WAY: Final = 0.5 / 60
+FIRST_ROTATION: Final = 6 / 60
+"""The speed at which a newcomer can read each step of a rotation."""
 IMAGE_UPDATE: Final = 0.3 / 60
 """The speed of the demo's second part. It leaves some seconds in which to read why the NodePool halts."""
 VERIFYING: Final = 0.1 / 60
@@ -45,6 +47,7 @@ class Pacer:
 
     def __init__(self, progress: Progress, screen: Screen, factor: float) -> None:
         """Start to count real time."""
+        self.slows_first_rotation = False
         self._progress = progress
         self._screen = screen
         self._factor = factor
@@ -90,5 +93,6 @@ class Pacer:
         if self._taken > PATIENCE:
             return CLOSED
         if self._progress.under_way:
-            return UNDER_WAY
+            is_slow = self.slows_first_rotation and not self._progress.replaced
+            return FIRST_ROTATION if is_slow else UNDER_WAY
         return OPEN if self._progress.open_window else CLOSED

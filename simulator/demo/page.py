@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -13,8 +12,8 @@ from noderotation.inputs.documents import Document
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.page.document import render_html
 from simulator.demo import schedule
-from simulator.demo.run import AT_THE_LATEST
-from simulator.verdict.history import Change
+from simulator.demo.recommended import RESERVE
+from simulator.demo.run import AT_THE_LATEST, Outcome
 
 _KINDS: Final = frozenset(
     {"RotationPolicy", "NodePool", "NodeClaim", "Node", "Pod", "PodDisruptionBudget", "Deployment"}
@@ -24,15 +23,19 @@ _NOTE: Final = Note(
 )
 
 
-def page(history: Sequence[Change]) -> str:
+def page(outcome: Outcome) -> str:
     """Return the page, built from the objects as they were when noderotation was installed."""
     then = (schedule.INSTALLED - schedule.BEGIN).total_seconds()
-    last = {(c.kind, c.name): c for c in history if c.at <= then and c.kind in _KINDS}
+    last = {(c.kind, c.name): c for c in outcome.history if c.at <= then and c.kind in _KINDS}
     read = parse_snapshot(
         Document("the demo", dict(c.object)) for c in last.values() if c.type != "DELETED"
     )
     # The demo's servers are no Pods, so nothing else tells that the graceful drain is there.
     rules = replace(read.fleet.drain_rules, has_settings=True)
     read = replace(read, fleet=replace(read.fleet, graceful_drain=True, drain_rules=rules))
-    made = build_report(read, schedule.INSTALLED, Assumptions(AT_THE_LATEST - schedule.INSTALLED))
+    span = AT_THE_LATEST - schedule.INSTALLED
+    if outcome.report.is_recommended:
+        # The comparison with Karpenter alone needs a plan that lasts until the nodes would expire.
+        span += RESERVE
+    made = build_report(read, schedule.INSTALLED, Assumptions(span))
     return render_html(replace(made, notes=[_NOTE, *made.notes]))

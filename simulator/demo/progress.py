@@ -13,7 +13,7 @@ from typing import Final
 from hooks import names
 from simulator.demo.rows import UNDER_WAY, Row, State
 from simulator.demo.schedule import Window
-from simulator.demo.sentences import Known, announcement, is_verifying_canary, sentences
+from simulator.demo.sentences import Known, announcement, is_moving, is_verifying_canary, sentences
 from simulator.verdict.budgets import available, covers, wanted_by
 from simulator.verdict.deadlines import deadline_of
 from simulator.verdict.history import Change, Moment, Object, Replay
@@ -49,10 +49,17 @@ class Message:
 class Progress:
     """The state of the demo. ``start`` is the time from which the history counts its seconds."""
 
-    def __init__(self, pool: str, windows: Sequence[Window], start: datetime) -> None:
+    def __init__(
+        self,
+        pool: str,
+        windows: Sequence[Window],
+        start: datetime,
+        max_age: timedelta | None = None,
+    ) -> None:
         """Start without nodes and messages."""
         self.pool = pool
         self.windows = tuple(windows)
+        self.max_age = max_age
         self.now = start
         self.headline = ""
         """What the viewer should watch in the current part of the demo."""
@@ -95,7 +102,7 @@ class Progress:
         for row in filter(None, map(self.rows.get, turns)):
             row.begun = row.begun or self.now
             self._follow(row, moment)
-        told = Known(self.pool, self.rows, begun=self._begun, now=self.now)
+        told = Known(self.pool, self.rows, begun=self._begun, now=self.now, max_age=self.max_age)
         for sentence in sentences(moment, told):
             self.messages.append(Message(self.now, sentence))
         if text := announcement(moment):
@@ -151,7 +158,8 @@ class Progress:
             if self._begun:
                 return
             created = parse_time(claim["metadata"]["creationTimestamp"])
-            self.rows[name] = Row(name, created, deadline_of(claim))
+            deadline = deadline_of(claim) if self.max_age is None else created + self.max_age
+            self.rows[name] = Row(name, created, deadline)
         row = self.rows[name]
         row.node = node_of(claim) or row.node
         row.zone = label(claim, names.ZONE_LABEL) or row.zone
@@ -192,6 +200,8 @@ class Progress:
                 row.succeeded = not missing or is_recreated(moment.world, self.pool, row.claim)
             row.state = State.DRAINING
             row.blocked_by = _blocker(moment.world, row.node)
+        elif is_moving(claim):
+            row.state = State.MOVING
         elif host is not None and is_ready(host):
             row.state = State.READY
         elif (names.NAMESPACE, names.PLACEHOLDER_PREFIX + row.claim) in moment.world["Pod"]:

@@ -61,11 +61,13 @@ class Report:
     """How often the controller got no good answer from the hooks."""
     first_failure: str = ""
     image: ImageOutcome | None = None
-    """The outcome of the demo's second part, or None if the first part failed."""
+    """The outcome of the bad image under the strategy Surge, or None if that part did not run."""
     move: MoveOutcome | None = None
-    """The outcome of the demo's third part, or None if an earlier part failed."""
+    """The outcome of the bad image under MoveFirst, or None if an earlier part failed."""
     comparison: Comparison | None = None
     """The comparison with Karpenter alone, or None if the verdict is a fail."""
+    is_recommended: bool = False
+    """Whether the scenario was ``recommended``."""
 
     @property
     def replaced(self) -> int:

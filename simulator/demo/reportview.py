@@ -41,6 +41,19 @@ HOW_COMPARED: Final = (
     "graceful drain. With Karpenter alone, the nodes expired, and the bad image was the only injected "
     f"fault. Karpenter rolled out that image with its default disruption budget of {DEFAULT_BUDGET}."
 )
+RECOMMENDED_PASSED: Final = (
+    "PASS: noderotation replaced {} before their age limit, inside the maintenance windows, and each "
+    "only after its Pods were Ready elsewhere. On the bad image, one Pod at a time failed and returned "
+    "to its old node. No service went down, and no PodDisruptionBudget was violated."
+)
+RECOMMENDED_COMPARED: Final = (
+    "Both runs simulate the same workloads, without consolidation. Karpenter alone expired the nodes "
+    f"at the age limit, and rolled out the bad image with its default disruption budget of {DEFAULT_BUDGET}."
+)
+WHAT_NEXT: Final = (
+    "The way back is explained in docs/how-it-works.md. To see more go wrong, run "
+    "`noderotation demo --scenario faults`."
+)
 
 
 def show_report(console: Console, end: Report) -> None:
@@ -56,7 +69,8 @@ def show_report(console: Console, end: Report) -> None:
     console.out("\n".join(_verdict(end, width)), style="green" if end.verdict.is_pass else "red")
     if end.comparison is not None:
         _print_table(console, _comparison(end.comparison))
-        console.out("\n".join(wrapped(HOW_COMPARED, width)))
+        notes = (RECOMMENDED_COMPARED, WHAT_NEXT) if end.is_recommended else (HOW_COMPARED,)
+        console.out("\n\n".join("\n".join(wrapped(note, width)) for note in notes))
 
 
 def _print_table(console: Console, table: Table) -> None:
@@ -127,7 +141,10 @@ def _span(span: timedelta | None) -> str:
 
 def _verdict(end: Report, width: int) -> list[str]:
     if end.verdict.is_pass:
-        passed = PASSED.format("1 node" if end.replaced == 1 else f"{end.replaced} nodes")
+        nodes = "1 node" if end.replaced == 1 else f"{end.replaced} nodes"
+        if end.is_recommended:
+            return wrapped(RECOMMENDED_PASSED.format(nodes), width)
+        passed = PASSED.format(nodes)
         if end.image is not None:
             passed += f" {IMAGE_STOPPED}"
         if end.move is not None:
@@ -141,10 +158,11 @@ def _verdict(end: Report, width: int) -> list[str]:
 
 def _violations(end: Report) -> Iterator[str]:
     """Yield the first violations of each check, and the number of the others."""
+    flags = "--scenario recommended --output json" if end.is_recommended else "--output json"
     kinds: dict[str, list[str]] = {}
     for one in end.verdict.violations:
         kinds.setdefault(one.check, []).append(str(one))
     for check, found in kinds.items():
         yield from found[:MOST_OF_A_KIND]
         if len(found) > MOST_OF_A_KIND:
-            yield f"{check}: {len(found) - MOST_OF_A_KIND} more. Use --output json to list them all."
+            yield f"{check}: {len(found) - MOST_OF_A_KIND} more. Use {flags} to list them all."

@@ -21,13 +21,14 @@ class State(StrEnum):
     CORDONED = "cordoned"
     COMING = "awaits successor"
     READY = "successor Ready"
+    MOVING = "Pods are moving"
     DRAINING = "draining"
     REPLACED = "replaced"
     LOST = "gone, not rotated"
 
 
 UNDER_WAY: Final = frozenset(
-    {State.NEXT, State.CORDONED, State.COMING, State.READY, State.DRAINING}
+    {State.NEXT, State.CORDONED, State.COMING, State.READY, State.MOVING, State.DRAINING}
 )
 
 
@@ -35,6 +36,7 @@ UNDER_WAY: Final = frozenset(
 class Row:
     """One old node.
 
+    ``deadline`` is when the node reaches the policy's ``maxAge``, or else when it expires.
     ``succeeded`` is true if a rotation deleted the node while its successor was Ready.
     ``blocked_by`` names the PDB that blocks the node's drain.
     """

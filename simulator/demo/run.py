@@ -1,11 +1,12 @@
 """Runs the demo: the cluster, the hook server and the scenario share one simulated clock.
 
-This module orders the parts of the demo and records the history. Pacing only adds real time for the viewer,
+This module has what both scenarios share, and records the history. Pacing only adds real time for the viewer,
 and never changes what happens in the cluster.
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -16,27 +17,21 @@ from typing import TYPE_CHECKING, Final
 
 from hooks import names
 from simulator.cluster.embedded import RestlessError
-from simulator.cluster.objects import annotations_of
+from simulator.cluster.objects import Obj, annotations_of
 from simulator.cluster.store.kinds import NODEPOOLS
 from simulator.demo import manifests, schedule
 from simulator.demo.baseline import run_karpenter_alone
 from simulator.demo.comparison import Comparison, measure
-from simulator.demo.imageupdate import ImageUpdate
-from simulator.demo.imageverdict import image_outcome, judge_image_update
 from simulator.demo.installation import SERVICE, installation
-from simulator.demo.movescene import MoveScene
-from simulator.demo.moveverdict import judge_move, move_outcome
-from simulator.demo.nodeimages import NodeImages
 from simulator.demo.pace import Pacer
 from simulator.demo.progress import Progress
 from simulator.demo.report import Report, report
 from simulator.demo.rows import State
-from simulator.demo.scenario import Scenario
 from simulator.demo.shop import create, shop_cluster
 from simulator.hookserver import EvictionServer, HookServer
 from simulator.recording import changes_of
-from simulator.verdict.case import Case, OperatorMark
-from simulator.verdict.checks import ANSWERS, ROOM, SINGLETONS, SUPPOSED, judge
+from simulator.verdict.case import Case, Check, OperatorMark
+from simulator.verdict.checks import ANSWERS, ROOM, SINGLETONS, SUPPOSED, Verdict, judge
 from simulator.verdict.history import Change
 
 if TYPE_CHECKING:
@@ -57,18 +52,6 @@ PROMISED: Final = (*ANSWERS, *SUPPOSED, *ROOM, *SINGLETONS)
 """The checks that the verdict runs in addition to its standard checks."""
 SETTINGS: Final = {"NODEROTATION_ROLLOUT_TIMEOUT": "5m"}
 """The settings of both servers. An eviction waits for less than the NodePool's terminationGracePeriod."""
-WATCH_ROTATIONS: Final = (
-    f"Watch noderotation replace {manifests.SIZE} nodes before they expire: only in maintenance "
-    "windows, and each only after its replacement (the successor node) is Ready."
-)
-WATCH_IMAGE: Final = (
-    "Now watch a bad node image being rolled out: noderotation should halt after one node, and "
-    "resume when the image is rolled back."
-)
-WATCH_MOVE: Final = (
-    "Now watch the same image with the strategy MoveFirst: one Pod should try the new node and come "
-    "back, and no service should go down."
-)
 WATCH_BASELINE: Final = "The demo now runs the same NodePool with Karpenter alone, for comparison."
 
 
@@ -81,69 +64,68 @@ class Outcome:
     marks: tuple[OperatorMark, ...] = ()
 
 
-class Demo:
-    """One run of the demo. The same seed gives the same history."""
+@dataclass(frozen=True, slots=True)
+class SetUp:
+    """How a scenario configures the NodePool and noderotation."""
 
-    def __init__(self, seed: int, screen: Screen, pace: float) -> None:
+    node_pool: Obj
+    policy: Obj
+    settings: dict[str, str]
+    max_age: timedelta | None = None
+
+
+class Demo(ABC):
+    """One run of a scenario. The same seed gives the same history."""
+
+    def __init__(self, seed: int, screen: Screen, pace: float, set_up: SetUp) -> None:
         """Create the cluster. ``pace`` multiplies the waits for the viewer, and 0 turns them off."""
-        self._cluster = shop_cluster(seed)
+        self._cluster = shop_cluster(seed, set_up.node_pool)
+        self._set_up = set_up
         self._seed = seed
         self._screen = screen
-        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN)
+        self._progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN, set_up.max_age)
         self._history: list[Change] = []
         self._revision = 0
         self._pacer = Pacer(self._progress, screen, pace)
-        self._scenario = Scenario(self._cluster.store, self._cluster.at, self._say)
         self._over_since: datetime | None = None
         self._unanswered = 0
 
     def run(self) -> Outcome:
-        """Run all parts of the demo."""
-        cluster = self._cluster
-        cluster.store.listeners.append(self._scenario.on_event)
-        with self._hooks() as server:
-            install = partial(self._install, server)
-            cluster.at(schedule.INSTALLED, install)
-            self._scenario.begin()
-            with self._screen:
-                self._watch(WATCH_ROTATIONS)
-                self._go_on(self._is_over)
-                verdict = judge(self.history, manifests.POOL, self.marks, also=PROMISED)
-                images = NodeImages(cluster.store, cluster.at)
-                image = move = None
-                # The second part needs a NodePool whose nodes have all been rotated.
-                if verdict.is_pass:
-                    case = self._update_image(images)
-                    image = image_outcome(case)
-                    verdict = replace(verdict, violations=tuple(judge_image_update(case)))
-                if verdict.is_pass:
-                    case = self._move_first(images)
-                    move = move_outcome(case)
-                    verdict = replace(verdict, violations=tuple(judge_move(case)))
-                comparison = self._compare() if verdict.is_pass else None
-        end = report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
-        end = replace(end, image=image, move=move, comparison=comparison)
+        """Run all parts of the scenario, and then the same NodePool with Karpenter alone."""
+        with self._hooks() as server, self._screen:
+            self._cluster.at(schedule.INSTALLED, partial(self._install, server))
+            end = self._play()
+            if end.verdict.is_pass:
+                end = replace(end, comparison=self._compare())
         return Outcome(end, self.history, self.marks)
 
-    def _update_image(self, images: NodeImages) -> Case:
-        """Run the second part of the demo, and return the history of both parts."""
-        update = ImageUpdate(self._cluster.store, self._cluster.at, self._say, images)
-        update.begin()
-        self._watch(WATCH_IMAGE)
-        self._progress.windows += (schedule.IMAGE_WINDOW,)
-        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or update.is_over())
+    @abstractmethod
+    def _introduce(self) -> None:
+        """Explain the set-up, at the moment of the installation."""
+
+    @abstractmethod
+    def _play(self) -> Report:
+        """Run the parts of the scenario until one fails, and return the report on them."""
+
+    def _rotate_all(self, headline: str, *also: Check) -> Verdict:
+        """Run until all old nodes are gone, and return the verdict on their rotations."""
+        self._watch(headline)
+        self._go_on(self._is_over)
+        return judge(self.history, manifests.POOL, self.marks, also=(*PROMISED, *also))
+
+    def _run_window(
+        self, headline: str, window: schedule.Window, until: Callable[[], bool]
+    ) -> Case:
+        """Run a later part, which has a maintenance window of its own, and return the whole history."""
+        self._watch(headline)
+        self._progress.windows += (window,)
+        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or until())
         return Case(self.history, manifests.POOL, self.marks)
 
-    def _move_first(self, images: NodeImages) -> Case:
-        """Run the third part of the demo, and return the history of all parts."""
-        scene = MoveScene(self._cluster.store, self._cluster.at, self._say, images)
-        scene.begin()
-        self._watch(WATCH_MOVE)
-        self._progress.windows += (schedule.MOVE_WINDOW,)
-        self._go_on(lambda: self._unanswered > MOST_UNANSWERED or scene.is_over())
-        return Case(self.history, manifests.POOL, self.marks)
+    def _report(self, verdict: Verdict) -> Report:
+        return report(verdict, schedule.BEGIN, schedule.WINDOWS, self.history)
 
-    def _compare(self) -> Comparison | None:
+    def _compare(self) -> Comparison:
         self._watch(WATCH_BASELINE)
         return Comparison(measure(self._history), measure(run_karpenter_alone(self._seed)))
 
@@ -159,7 +141,7 @@ class Demo:
     @property
     def marks(self) -> tuple[OperatorMark, ...]:
         """Return the cordons and annotations that administrators have set so far."""
-        return tuple(self._scenario.marks)
+        return ()
 
     # --- Going on ---
 
@@ -213,21 +195,19 @@ class Demo:
         # The token derives from the seed, so that runs are repeatable. It is valid only for this demo.
         token = sha256(f"noderotation demo {self._seed}".encode()).hexdigest()
         cluster, now = self._cluster, self._cluster.clock.now
+        settings = self._set_up.settings
         with cluster.api_server() as api_server, cluster.api_server() as other_api_server:
-            server = HookServer(api_server, now, token=token, settings=SETTINGS)
+            server = HookServer(api_server, now, token=token, settings=settings)
             try:
-                with server, EvictionServer(other_api_server, now, settings=SETTINGS) as webhook:
+                with server, EvictionServer(other_api_server, now, settings=settings) as webhook:
                     cluster.services[SERVICE] = webhook.url
                     yield server
             finally:
                 cluster.close()
 
     def _install(self, server: HookServer) -> None:
-        create(self._cluster, manifests.policy(), *installation(server.url, server.token))
-        hours = " and ".join(f"{start}-{end}" for start, end in schedule.HOURS)
-        first = schedule.BEGIN + schedule.LIFETIME
+        create(self._cluster, self._set_up.policy, *installation(server.url, server.token))
         self._say(
             "The cluster, Karpenter and the clock are simulated. noderotation runs its real code."
         )
-        self._say(f"The first of the {manifests.SIZE} nodes will expire on {first:%a %H:%M}.")
-        self._say(f"An administrator installs noderotation, with the maintenance windows {hours}.")
+        self._introduce()

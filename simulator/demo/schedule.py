@@ -19,6 +19,7 @@ The single-replica Deployment is created in the last step."""
 INSTALLED: Final = datetime(2026, 6, 6, 21, 30, tzinfo=UTC)
 """The Saturday evening on which noderotation and the policy are installed."""
 HOURS: Final = (("22:00", "24:00"), ("04:00", "06:00"))
+HOURS_TEXT: Final = " and ".join(f"{start}-{end}" for start, end in HOURS)
 
 
 @dataclass(frozen=True, slots=True)

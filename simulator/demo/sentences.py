@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -18,6 +19,7 @@ from simulator.verdict.deadlines import deadline_of
 from simulator.verdict.history import Moment, Object
 from simulator.verdict.policies import is_recreated
 from simulator.verdict.queries import (
+    MOVE,
     anchors,
     annotation,
     candidates,
@@ -46,6 +48,7 @@ class Known:
     rows: Mapping[str, Row]
     begun: bool
     now: datetime
+    max_age: timedelta | None
 
 
 def sentences(moment: Moment, known: Known) -> Iterator[str]:
@@ -84,8 +87,13 @@ def announcement(moment: Moment) -> str:
     if event.get("reason") == SYNC_ERROR:
         return "A call to noderotation's hook server failed. Rotations wait until a call succeeds."
     if event.get("reason") in _QUOTED_EVENTS:
-        return f"Event {event['reason']}: {event['message']}"
+        return f"Event {event['reason']}: {with_short_names(event['message'])}"
     return ""
+
+
+def with_short_names(message: str) -> str:
+    """Return the message with each Node called by its NodeClaim's name, as in the rest of the demo."""
+    return re.sub(r"\bkwok-(\w+-\w+)-[\w-]+", r"\1", message)
 
 
 def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
@@ -96,7 +104,8 @@ def _of_lane(moment: Moment, known: Known, lane: int) -> Iterator[str]:
         if has_condition(moment.world["NodeClaim"].get(("", now), {}), "Drifted"):
             yield f"noderotation starts to rotate node {now}, which has drifted."
         elif row is not None and row.deadline is not None:
-            yield f"noderotation starts to rotate node {now}, which would expire on {row.deadline:%a %H:%M}."
+            fate = "would expire" if known.max_age is None else "reaches the age limit"
+            yield f"noderotation starts to rotate node {now}, which {fate} on {row.deadline:%a %H:%M}."
     if is_verifying_canary(pool, lane) and not is_verifying_canary(before, lane):
         yield (
             "This rotation is a canary that tests the new node's image. "
@@ -127,7 +136,7 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
             else f", {format_human_duration(took // _SECOND * _SECOND)} after its rotation started"
         )
         yield f"Node {name} is gone{after}."
-    elif _is_moving(claim) and not _is_moving(moment.before):
+    elif is_moving(claim) and not is_moving(moment.before):
         yield f"The successor is Ready. noderotation moves one Pod there, and keeps node {name}."
     elif is_leaving(claim) and not is_leaving(moment.before):
         if is_recreated(moment.world, known.pool, name):
@@ -136,12 +145,7 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
                 "launched afterwards."
             )
         elif name in candidates(moment.world, known.pool):
-            missing = missing_successor(moment.world, known.pool, name, node_of(claim))
-            yield (
-                f"Karpenter drains node {name} although {missing}."
-                if missing
-                else f"The successor is Ready, so Karpenter now drains node {name}."
-            )
+            yield _of_drain(moment, known)
         elif is_spare(moment, known.pool):
             yield f"The spare node {name} is deleted, because it is empty."
         elif _has_expired(claim, known.now):
@@ -150,7 +154,17 @@ def _of_claim(moment: Moment, known: Known) -> Iterator[str]:
             yield f"Node {name} is deleted outside of a rotation."
 
 
-def _is_moving(claim: Object | None) -> bool:
+def _of_drain(moment: Moment, known: Known) -> str:
+    claim, name = moment.change.object, moment.change.name
+    if missing := missing_successor(moment.world, known.pool, name, node_of(claim)):
+        return f"Karpenter drains node {name} although {missing}."
+    if annotation(claim, MOVE):
+        return f"The moved Pods are Ready, so Karpenter now removes node {name}."
+    return f"The successor is Ready, so Karpenter now drains node {name}."
+
+
+def is_moving(claim: Object | None) -> bool:
+    """Return whether noderotation is moving the Pods off the NodeClaim's node."""
     return annotation(claim, names.STATE) == ClaimState.MOVING
 
 

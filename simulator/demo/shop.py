@@ -25,10 +25,10 @@ MOST_AT_ONCE: Final = 1000
 _KINDS: Final = {resource.kind: resource for resource in SERVED}
 
 
-def shop_cluster(seed: int) -> EmbeddedCluster:
+def shop_cluster(seed: int, node_pool: Obj) -> EmbeddedCluster:
     """Return a new cluster in which the creation and the growth of the shop are scheduled."""
     cluster = EmbeddedCluster(schedule.BEGIN, seed=seed, pace=MACHINES, most_at_once=MOST_AT_ONCE)
-    cluster.at(schedule.BEGIN, partial(_build, cluster))
+    cluster.at(schedule.BEGIN, partial(_build, cluster, node_pool))
     for replicas, grown in enumerate(schedule.GROWTH[1:], start=2):
         cluster.at(schedule.BEGIN + grown, partial(_grow, cluster, replicas))
     return cluster
@@ -40,12 +40,12 @@ def create(cluster: EmbeddedCluster, *objects: Obj) -> None:
         cluster.store.create(_KINDS[one["kind"]], one)
 
 
-def _build(cluster: EmbeddedCluster) -> None:
+def _build(cluster: EmbeddedCluster, node_pool: Obj) -> None:
     create(
         cluster,
         manifests.namespace(manifests.NAMESPACE),
         manifests.node_class(),
-        manifests.node_pool(),
+        node_pool,
         manifests.agent(),
         *map(manifests.budget, manifests.WORKLOADS),
         *(manifests.workload_object(workload, 1) for workload in manifests.WORKLOADS),

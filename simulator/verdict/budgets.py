@@ -40,7 +40,7 @@ def budgets_there(case: Case) -> list[str]:
     """Check that each deleted node had a Pod under a PDB. Otherwise the check of the PDBs proves nothing."""
     return [
         f"no Pod on the node of {moment.change.name} was covered by a PodDisruptionBudget"
-        for moment in case.deletes()
+        for moment in case.departures()
         if not any(
             covers(budget, pod)
             for pod in moment.world["Pod"].values()

@@ -70,6 +70,14 @@ class Case:
         """Return the moments at which the NodePool's NodeClaims were deleted, leaving out spare ones."""
         return (moment for moment in self.moments() if self.is_delete(moment))
 
+    def departures(self) -> Iterator[Moment]:
+        """Return the moments at which Pods began to leave the deleted NodeClaims: the move, or the delete."""
+        moves = {one.claim: one.moved for one in self.rotations if one.moved and one.deleted}
+        for moment in self.moments():
+            move = moves.get(moment.change.name)
+            if moment.change is move or (move is None and self.is_delete(moment)):
+                yield moment
+
     def is_pool(self, moment: Moment) -> bool:
         """Return whether the changed object is the NodePool."""
         return moment.change.kind == "NodePool" and moment.change.name == self.pool

@@ -55,7 +55,7 @@ def ready_endpoint_remains(case: Case) -> list[str]:
 
 def singletons_there(case: Case) -> list[str]:
     """Check that at least one deleted node ran the Ready Pod of a singleton behind a Service."""
-    for moment in case.deletes():
+    for moment in case.departures():
         node = node_of(moment.change.object)
         for pod in moment.world["Pod"].values():
             if (

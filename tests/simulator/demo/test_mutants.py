@@ -78,7 +78,8 @@ def test_hooks_that_never_rest_are_named_soon(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_hooks_that_fail_are_named_before_all_that_follows(tmp_path: Path) -> None:
     log = tmp_path / "hooks.log"
-    ran = run(tmp_path, "--no-page", "--log", str(log), package=mutate(BROKEN, tmp_path / "copy"))
+    flags = ("--scenario", "faults", "--no-page", "--log", str(log))
+    ran = run(tmp_path, *flags, package=mutate(BROKEN, tmp_path / "copy"))
     assert (ran.status, ran.stderr) == (1, "")
     told = [text for _, _, text in ran.messages]
     expired = [one for one in told if one.endswith(" expires, because it was not rotated in time.")]

@@ -77,6 +77,19 @@ def test_a_rotation_that_never_ends_is_not_slow_for_ever(naps: Naps) -> None:
     assert took == [10, 10, 10, 10, 10, 0, 0, 0, 0, 0]
 
 
+@pytest.mark.parametrize(("other", "seconds"), [(State.WAITING, 12), (State.REPLACED, 1)])
+def test_only_the_first_rotation_is_slowed_for_a_newcomer(
+    naps: Naps, other: State, seconds: int
+) -> None:
+    progress = Progress(manifests.POOL, schedule.WINDOWS, schedule.WINDOWS[0].start)
+    progress.rows["old"] = Row("old", schedule.BEGIN, None, state=State.MOVING)
+    progress.rows["other"] = Row("other", schedule.BEGIN, None, state=other)
+    pacer = Pacer(progress, Screen(), 1)
+    pacer.slows_first_rotation = True
+    pacer.pass_from(progress.now, progress.now + timedelta(minutes=2))
+    assert naps.now == pytest.approx(seconds)
+
+
 def test_as_fast_as_it_goes_no_time_passes() -> None:
     progress, seen = Progress(manifests.POOL, schedule.WINDOWS, schedule.BEGIN), Seen()
     Pacer(progress, seen, 0).pass_from(schedule.BEGIN, schedule.INSTALLED)

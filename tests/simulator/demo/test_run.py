@@ -1,4 +1,4 @@
-"""The whole demo, twice with the same seed: for people and for programs, with other hashes each."""
+"""The scenario ``faults``, twice with the same seed: for people and for programs, with other hashes each."""
 
 from __future__ import annotations
 
@@ -32,13 +32,11 @@ from simulator.demo.run import (
     PROMISED,
     TIMED_OUT,
     UNTOLD,
-    WATCH_IMAGE,
-    WATCH_MOVE,
-    WATCH_ROTATIONS,
-    Demo,
 )
 from simulator.demo.scenario import BLOCKADE, BLOCKED, SUSPECT, UNGOVERNED
+from simulator.demo.sentences import with_short_names
 from simulator.demo.view import Screen, picture
+from simulator.demo.withfaults import WATCH_IMAGE, WATCH_MOVE, WATCH_ROTATIONS, FaultsDemo
 from simulator.verdict.case import Case
 from simulator.verdict.checks import judge
 from simulator.verdict.history import Change, replay
@@ -62,7 +60,7 @@ mutant comes of its fault, and not of a history that is cut short."""
 def both(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Ran, Ran]]:
     folder = tmp_path_factory.mktemp("demo")
     with ThreadPoolExecutor(2) as pool:
-        text = pool.submit(run, folder / "text", chance="1")
+        text = pool.submit(run, folder / "text", "--scenario", "faults", chance="1")
         data = pool.submit(run, folder / "json", "--output", "json", chance="2", until=WATCHED)
         yield text.result(), data.result()
 
@@ -112,7 +110,7 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
         f"drains node {canary}",
         "Pod orders-0 is not Ready",
         "This rotation is a canary",
-        outcome["haltMessage"],
+        with_short_names(outcome["haltMessage"]),
         "rolls the node image back to image-v1",
         "Pod orders-0 is Ready",
         "Event RotationResumed",
@@ -165,7 +163,7 @@ def test_with_a_move_one_pod_tries_the_bad_image_and_comes_back(text: Ran, data:
         f"Pod {pod} is removed from node {old}",
         f"Pod {pod} is not Ready",
         f"uncordons node {old}",
-        outcome["returnMessage"],
+        with_short_names(outcome["returnMessage"]),
         # The return lasts until the Pod has shown whether it works on the old node.
         f"Pod {pod} is Ready on node {old}",
         "is deleted, because it is empty",
@@ -426,7 +424,7 @@ def test_hooks_that_hang_do_not_take_hours(monkeypatch: pytest.MonkeyPatch) -> N
         raise HookCallError(f"({TIMED_OUT} while awaiting headers)")
 
     monkeypatch.setattr(HttpTransport, "_exchange", hang)
-    outcome = Demo(0, Screen(), 0).run()
+    outcome = FaultsDemo(0, Screen(), 0).run()
     named = {one.check for one in outcome.report.verdict.violations}
     assert {"calls_answered", "all_replaced"} <= named
     assert outcome.report.comparison is None

@@ -13,7 +13,8 @@ from typing_extensions import override
 from noderotation.commands.main import main
 from simulator.demo import manifests
 from simulator.demo.rows import State
-from simulator.demo.run import PROMISED, Demo
+from simulator.demo.run import PROMISED
+from simulator.demo.withfaults import FaultsDemo
 from simulator.verdict.case import Case
 from simulator.verdict.checks import ALWAYS, IN_THEIR_TIME, violations
 
@@ -25,7 +26,7 @@ def play(*promises: str) -> None:
     """Run the command line, and check the promises after each node and during a flood of changes."""
     watched = [one for one in (*ALWAYS, *IN_THEIR_TIME, *PROMISED) if one.__name__ in promises]
 
-    class Watched(Demo):
+    class Watched(FaultsDemo):
         _gone = 0
 
         @override
@@ -39,5 +40,5 @@ def play(*promises: str) -> None:
                     return True
             return super()._is_over()
 
-    with patch("simulator.demo.command.Demo", Watched):
+    with patch("simulator.demo.command.FaultsDemo", Watched):
         main()
