@@ -6,13 +6,20 @@ import re
 from pathlib import Path
 
 import pytest
+import yaml
 
-from tests.docs.pages import PAGES
+from tests.docs.pages import PAGES, ROOT
+from tests.forecast.served import invoke_on, serving
 from tests.monitoring_files import ALERTS, RUNBOOK
 
 FOUR_PAGES = "".join(
     PAGES[Path(f"docs/{name}.md")] for name in ("evaluate", "install", "how-it-works", "operate")
 )
+COMMANDS = re.findall(
+    r"(?m)(?:^ *|`)noderotation (?!.*CONTEXT)([^`#\n]+?) *(?:[`#]|$)",
+    "\n".join(re.findall(r"(?s)```sh.*?```|`noderotation .*?`", FOUR_PAGES)),
+)
+"""The arguments of each command, except the one that needs a file, which test_operations.py runs."""
 WORDS_PER_MINUTE = 205
 TERMS = "placeholder|successor|canary|soak|reserve|overdue|last chance|graceful drain|exclusion|halt|hold"
 
@@ -39,3 +46,18 @@ def test_the_first_use_of_a_term_is_its_definition(term: str) -> None:
 
 def test_the_pages_need_no_term_that_only_the_reference_explains() -> None:
     assert re.findall(r"\b(?:scout|lane|revision|freeze|hook server|proven)", FOUR_PAGES) == []
+
+
+@pytest.mark.parametrize("command", sorted(set(COMMANDS)))
+def test_the_program_accepts_each_command(command: str, tmp_path: Path) -> None:
+    words = (
+        command.replace("NAME", "api-t9w3c")
+        .replace("--now", "--now --yes")
+        .replace("--apply", "--apply --yes")
+    )
+    objects = yaml.safe_load_all((ROOT / "examples/patch/cluster.yaml").read_text())
+    with serving(objects) as server:
+        result = invoke_on(server, tmp_path, words)
+    # Status 1 or 3 is a finding about this cluster, which has a blocked node and no installation.
+    assert result.exit_code != 2, result.output
+    assert result.output

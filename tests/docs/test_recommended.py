@@ -68,12 +68,12 @@ def test_the_manual_steps_have_it() -> None:
     assert [each["value"] for each in json.loads(pause_consolidation.split("'")[1])] == [pause]
 
 
-def test_the_manual_steps_have_the_max_age_and_the_reserve_of_suggest() -> None:
-    (commands,) = blocks(BY_HAND, "sh", "Set a maximum age")
-    for_policy, for_pools = (json.loads(line.split("'")[1]) for line in commands.splitlines())
+def test_the_reference_has_the_max_age_and_the_reserve_of_suggest() -> None:
     result = suggested(pool(life="720h"))
-    assert for_policy["spec"]["maxAge"] == result["policies"][0]["spec"]["maxAge"]
-    assert for_pools == result["nodePoolChanges"][-1]["patch"]
+    max_age = result["policies"][0]["spec"]["maxAge"]
+    life = result["nodePoolChanges"][-1]["patch"]["spec"]["template"]["spec"]["expireAfter"]
+    page = (ROOT / "docs" / "reference/policy.md").read_text()
+    assert f"| Lengthen `expireAfter`. | `maxAge: {max_age}`, `expireAfter: {life}` |" in page
 
 
 def test_the_production_guide_ends_with_it() -> None:
