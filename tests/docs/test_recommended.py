@@ -93,7 +93,7 @@ def test_a_platform_page_refers_to_it_and_has_no_policy_of_its_own(page: str) ->
 def test_the_helm_and_gitops_examples_have_it() -> None:
     (values,) = map(yaml.safe_load, blocks("docs/guides/helm.md", "yaml", "Values"))
     assert [settings_of(spec) for spec in values["policies"].values()] == [RECOMMENDED_SPEC]
-    assert values["drain"].items() >= {"enabled": True, "protectLastReplica": True}.items()
+    assert values["recommended"]
 
 
 def test_the_example_cluster_has_it() -> None:
