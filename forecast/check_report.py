@@ -16,7 +16,7 @@ from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.fallback_capacity import fallback_findings
 from forecast.inputs import Inputs, Note
 from forecast.model.holds import without_stale_hold
-from forecast.model.other_pools import has_room_elsewhere, headroom_findings
+from forecast.model.other_pools import has_room_elsewhere
 from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from forecast.recommended import suits_soak
@@ -215,7 +215,8 @@ def _report_governed_pool(
     schedule = timetable.schedule
     readable = not isinstance(pool.expire_after, Malformed)
     lacks_room = is_retired(pool) or (is_at_limit(pool) and not policy.may_forgo_successor)
-    if has_room_elsewhere(policy, pool, inputs.policies, inputs.pools):
+    room_elsewhere = has_room_elsewhere(policy, pool, inputs.policies, inputs.pools)
+    if room_elsewhere:
         lacks_room = False
     result.figures.append(
         PoolSchedule(
@@ -233,9 +234,8 @@ def _report_governed_pool(
         )
     )
     pool_findings = [
-        *findings(timetable, claims, now),
+        *findings(timetable, claims, now, room_elsewhere=room_elsewhere),
         *unrotatable_findings(policy, pool),
-        *headroom_findings(policy, pool, inputs.policies, inputs.pools),
         *successor_pool_findings(policy, inputs.policies, inputs.pools, now),
     ]
     if not any(finding.severity == "fatal" for finding in pool_findings):

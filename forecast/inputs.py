@@ -24,7 +24,7 @@ class Note:
     text: str
     pool: str | None = None
     """The NodePool, if the note is about exactly one."""
-    topic: Literal["ignored objects", "no policy", "overlay"] | None = None
+    topic: Literal["ignored objects", "no policy", "overlay", "wrong kind"] | None = None
 
     @override
     def __str__(self) -> str:

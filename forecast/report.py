@@ -144,6 +144,7 @@ def build_report(
         if each.life and (change := each.life.by_calendar)
     )
     notes += _assumption_notes(cluster.fleet, forecast, alone)
+    notes[:0] = _endless_pod_notes(forecast)
     notes += _volume_notes(cluster.fleet, comparison)
     if cluster.fleet.drain_rules.is_preview:
         # Short outputs show only the first notes.
@@ -235,6 +236,17 @@ def _assumption_notes(fleet: Fleet, plan: Plan, alone: Plan) -> Iterator[Note]:
             "Too many nodes expire to simulate them all, so the figures for Karpenter alone and the"
             f" comparison cover only {format_human_duration(alone.assumed.span)}."
         )
+
+
+def _endless_pod_notes(plan: Plan) -> Iterator[Note]:
+    for each in plan.pools:
+        waits = (wait for life in each.lives for wait in life.load.hazards if wait.is_estimate)
+        if pods := sorted({wait.hazard.pod for wait in waits if wait.until == NEVER}):
+            yield Note(
+                f"The plan assumes that Pod {format_name_list(pods, 1)} will never finish, so rotations"
+                f" wait as long as they may. Label such Pods {names.AWAIT_LABEL}=false, or use --job-time.",
+                each.pool.name,
+            )
 
 
 def _volume_notes(fleet: Fleet, comparison: Comparison) -> Iterator[Note]:

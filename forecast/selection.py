@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from forecast.model.demand import WindowDemand
+from forecast.model.drain_effects import kills_job
 from forecast.model.failed_nodes import affecting
 from forecast.model.plan import Plan
 from forecast.model.simulated_node import SimulatedNode
@@ -19,6 +20,7 @@ from hooks.protocol.suggestions import closest_names
 from hooks.rotation.health.controllers import workload_of
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
 
@@ -262,6 +264,55 @@ def narrow(report: Report, selection: Selection) -> Report:
             if risk.claim.name in claims and selection.includes(*_owner_of(risk.pod))
         ],
     )
+
+
+def is_bad_for(report: Report, selection: Selection) -> bool:
+    """Return whether the narrowed report is bad. For workloads, another team's problem does not count."""
+    if not report.is_bad or (selection.workload is None and selection.namespace is None):
+        return report.is_bad
+    return _causes_trouble(report, selection) or _suffers_from_expiry(report)
+
+
+def _causes_trouble(report: Report, selection: Selection) -> bool:
+    """Return whether a selected workload has halted a NodePool, or keeps a node until it expires."""
+    pods = {
+        replica.pod.key
+        for workload in report.comparison.expected.moves
+        for replica in report.comparison.replicas[workload]
+    }
+    for pool in report.plan.pools:
+        if pool.halt and any(selection.includes(*w.identity) for w in pool.halt.move.workloads):
+            return True
+        for each in pool.obstacles:
+            at_fault = each.pods
+            if each.code == Reason.NO_SUCCESSOR_POSSIBLE:
+                # All Pods of the node get this warning, even if it names only one.
+                at_fault = [key for key in each.pods if f"Pod {key} " in each.detail] or each.pods
+            if each.life.missed and not pods.isdisjoint(at_fault):
+                return True
+    return False
+
+
+def _suffers_from_expiry(report: Report) -> bool:
+    """Return whether a missed rotation takes a selected workload down, or costs it a Pod."""
+    side = report.comparison.expected
+    missed = {life.origin for life in report.plan.lives if life.missed}
+    if any(outage.life.missed and outage.life.origin in missed for outage in side.outages):
+        return True
+    for workload, moves in side.moves.items():
+        for move in (m for m in moves if m.drain.life.missed and m.drain.life.origin in missed):
+            if workload.finite:
+                is_harmed = kills_job(move, report.comparison.job_ends)
+            else:
+                is_harmed = move.how == "forced" or move.back is None
+            if is_harmed:
+                return True
+    return False
+
+
+def nothing_of(report: Report) -> Report:
+    """Return the report without any node, for a question about something that it does not have."""
+    return narrow(report, Selection(workload=Workload("", "", "")))
 
 
 def _narrow(plan: Plan, pools: set[str], keeps: Callable[[SimulatedNode], bool]) -> Plan:

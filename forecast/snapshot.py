@@ -13,6 +13,18 @@ from hooks.rotation.model.policy import Policy
 
 
 @dataclass(frozen=True, slots=True)
+class Proposal:
+    """The user's manifests, as far as a comparison of before and after needs them."""
+
+    before: Snapshot
+    changes: tuple[str, ...]
+    doubts: tuple[str, ...]
+    """A message for each change that the forecast does not model."""
+    drifted: frozenset[str]
+    """The names of the NodeClaims that the manifests drift."""
+
+
+@dataclass(frozen=True, slots=True)
 class Snapshot:
     """The parsed objects of a cluster at one point in time."""
 
@@ -25,6 +37,8 @@ class Snapshot:
     newest: datetime | None
     # How noderotation is installed. None if the objects lack the Deployment of its hook server.
     release: Release | None = None
+    # What the user's manifests have changed, or None if this is the cluster as it is.
+    proposal: Proposal | None = None
 
     def with_drift(self, names: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""
@@ -39,6 +53,16 @@ class Snapshot:
             fleet=replace(self.fleet, claims=claims),
             inputs=self.inputs.with_drift(names, now),
         )
+
+    def with_written_budgets(self, keys: Collection[str], now: datetime) -> Snapshot:
+        """Return the cluster with the named PDBs written now. A rotation is patient with a new blocker."""
+        if not keys:
+            return self
+        budgets = (
+            replace(each, written=now, changed=now) if each.key in keys else each
+            for each in self.fleet.disruption_budgets
+        )
+        return replace(self, fleet=replace(self.fleet, disruption_budgets=tuple(budgets)))
 
     def with_graceful_drain(self, *, protect_last_replica: bool) -> Snapshot:
         """Return the cluster as if the graceful drain were installed."""

@@ -16,6 +16,11 @@ from typing_extensions import override
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.wrapping import fit_lines, terminal_width
 
+MAX_DEPTH: Final = 200
+TOO_DEEP: Final = (
+    f"The input is nested too deeply: an object has more than {MAX_DEPTH} levels. Remove that object, or"
+    " export it again with `kubectl get -o json`."
+)
 _PROGRESS_LOCK: Final = threading.Lock()
 """Held by whoever writes to the line of the terminal in which a progress message appears."""
 

@@ -25,6 +25,7 @@ ATTEMPTS_FAILED: Final = "AttemptsFailed"
 DRAIN_BLOCKED: Final = "DrainBlocked"
 UNFINISHED: Final = "Unfinished"
 BEYOND_FORECAST: Final = "BeyondForecast"
+DRIFT_IGNORED: Final = "DriftIgnored"
 NO_NODE_POOL: Final = "NoNodePool"
 NOT_READY: Final = "NodeNotReady"
 OVERDUE: Final = "Overdue"
@@ -59,6 +60,10 @@ EXPLANATIONS: Final = MappingProxyType(
         BEYOND_FORECAST: (
             "the node's turn does not come within the forecast",
             "Run `noderotation status POOL` to see what the NodePool waits for.",
+        ),
+        DRIFT_IGNORED: (
+            "the node is Drifted, but its RotationPolicy lacks rotateDrifted: true",
+            "Set rotateDrifted: true in the RotationPolicy.",
         ),
         NO_NODE_POOL: ("the NodeClaim belongs to no NodePool", "Delete the NodeClaim yourself."),
         NOT_READY: ("the Node is not Ready", "Repair the node, or delete its NodeClaim."),

@@ -19,6 +19,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.new_capacity import NewCapacity
 from forecast.model.node_limit import ConfinedPod, NodeLimit, fits_dynamic_pool, has_tight_limit
 from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
+from forecast.model.provisioning import why_stranded
 from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode, TimeRange
 from forecast.nodepool_budgets import drift_budgets_of
 from hooks import names
@@ -121,6 +122,7 @@ class _DriftingPool:
         self._ranges = StartRanges()
         self._limits = karpenter.limits
         self._confined: dict[str, set[str]] = {}
+        self._stranded: dict[str, list[Tenant]] = {}
         self._looks: set[datetime] = set()
         # The NodeClaims that exist, those that are initialized, and those that use up the budget.
         self._claims = set[str]()
@@ -283,11 +285,31 @@ class _DriftingPool:
             return until, "noderotation protects the Node for a rotation"
         if (self._moves_from(node) or NEVER) <= now and (why := self._why_no_new_node()):
             return NEVER, why
+        return self._pod_blocker(node)
+
+    def _pod_blocker(self, node: SimulatedNode) -> tuple[datetime, str]:
+        """Return until when Karpenter skips the node because of one of its Pods, and why."""
+        claim = node.claim
+        now = self._events.now
+        for each in self._stranded_tenants(claim):
+            if each.moves_at(now):
+                return each.finishes, f"no NodePool can provision a node for Pod {each.pod.key}"
         tenants = self._tenants_of(node) if claim.termination_grace_period is None else []
         last = max(tenants, key=lambda each: each.until, default=None)
         if last is not None and last.until > now:
             return last.until, f"it cannot evict Pod {last.blocker}"
         return now, ""
+
+    def _stranded_tenants(self, claim: Claim) -> list[Tenant]:
+        """Return the Pods for which Karpenter's trial finds no node. A static NodePool has no such trial."""
+        if claim.name not in self._stranded:
+            tenants = [] if self._pool.static else self._tenants[claim.name]
+            self._stranded[claim.name] = [
+                each
+                for each in tenants
+                if each.moves_from and why_stranded(self._fleet, claim, each.pod)
+            ]
+        return self._stranded[claim.name]
 
     def _why_no_new_node(self) -> str:
         pool = self._pool

@@ -118,7 +118,10 @@ def expected_waits(
         if pod.deleting:
             yield ExpectedHazard(hazard, cut_short_until(pod, claim))
         else:
-            yield ExpectedHazard(hazard, expected_end(fleet, pod, now, job_time), is_estimate=True)
+            end = expected_end(fleet, pod, now, job_time)
+            # The operator of a streaming worker starts another one on the next node.
+            returns = end == NEVER and pod.controller_kind not in {"", "Job"}
+            yield ExpectedHazard(hazard, end, moves_with_pod=returns, is_estimate=True)
 
 
 def with_job_ends(

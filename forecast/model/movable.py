@@ -109,11 +109,16 @@ def _workload(
     return MovableWorkload(record, own, _time_to_replace(members), covering)
 
 
-def _time_to_replace(members: Sequence[Pod]) -> timedelta:
-    """Return the time from the eviction of one of a workload's Pods until the move sees its replacement."""
+def usual_start_time(members: Sequence[Pod]) -> timedelta:
+    """Return how long a Pod of the workload takes to become Ready once it has a node."""
     known = [time for time in map(startup_time, members[:_MAX_SAMPLE]) if time is not None]
     # A Pod that was unready for a moment looks like one that has started slowly, so the median counts.
-    time = median_low(known) if known else POD_START
+    return median_low(known) if known else POD_START
+
+
+def _time_to_replace(members: Sequence[Pod]) -> timedelta:
+    """Return the time from the eviction of one of a workload's Pods until the move sees its replacement."""
+    time = usual_start_time(members)
     # Only a ReplicaSet creates the new Pod before the old one has stopped.
     if members and members[0].controller_kind != "ReplicaSet":
         time += min(members[0].grace, _POD_STOP)

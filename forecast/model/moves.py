@@ -19,7 +19,6 @@ from itertools import groupby
 from typing import Literal, NamedTuple
 
 from forecast.model.drains import Drain
-from forecast.model.evictions import POD_START
 from forecast.model.graceful_drain import Protection
 from forecast.model.job_ends import protection_period
 from forecast.model.replicas import Replica
@@ -99,7 +98,7 @@ def moves_of(
             if move.left is not None:
                 budget_returns.append(NEVER)
         elif evictable and protection.rolls and replica.pod.ready:
-            ready = add_clamped(max(evictable, drain.capacity_at), POD_START)
+            ready = add_clamped(max(evictable, drain.capacity_at), replica.start_time)
             given_up = max(allowed or ready, add_clamped(evictable, protection.timeout))
             move = _move(replica, drain, min(ready, given_up))
             if move.how == "evicted":
@@ -129,7 +128,7 @@ def _moved_first(
             return PodMove(replica, drain, "rolled", back, back)
         if len(replicas) == 1:
             # The outage is compared with that of a drain, so both must assume the same start time.
-            back = add_clamped(left, POD_START)
+            back = add_clamped(left, replica.start_time)
         return PodMove(replica, drain, "evicted", left, back)
     return None
 
@@ -205,7 +204,11 @@ def _move(replica: Replica, drain: Drain, evicted: datetime | None) -> PodMove:
             is_forced = True
     if evicted is None:
         return PodMove(replica, drain, "stuck")
-    back = add_clamped(max(evicted, drain.capacity_at), POD_START) if pod.controller_kind else None
+    back = (
+        add_clamped(max(evicted, drain.capacity_at), replica.start_time)
+        if pod.controller_kind
+        else None
+    )
     return PodMove(replica, drain, "forced" if is_forced else "evicted", evicted, back)
 
 

@@ -229,12 +229,21 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
             if claim and _may_interrupt(fleet, plan, policies.get(claim.pool), move):
                 detail = "is killed if it is still running at"
                 risks.append(PodRisk(JOB_INTERRUPTED, move.replica.pod, claim, detail, move.left))
+    risks += _stranded_risks(comparison, claims)
     risks += _outage_risks(fleet, comparison, policies)
     for each in scaled_budgets(fleet, comparison.replicas):
         if each.replica.claim is not None:
             risks.append(PodRisk(PDB_CLOSES, each.replica.pod, each.replica.claim, each.detail))
     order = list(EXPLANATIONS)
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
+
+
+def _stranded_risks(comparison: Comparison, examined: Container[str]) -> Iterator[PodRisk]:
+    """Yield the stranded Pods on the nodes that never expire, because such a node can still fail."""
+    for replicas in comparison.replicas.values():
+        for each in replicas:
+            if each.stranded and each.claim is not None and each.claim.name not in examined:
+                yield PodRisk(Reason.NO_SUCCESSOR_POSSIBLE, each.pod, each.claim, each.stranded)
 
 
 def dormant_risks(fleet: Fleet, workload: Workload, comparison: Comparison) -> Iterator[PodRisk]:

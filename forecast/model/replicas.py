@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
 from typing import NamedTuple
 
+from forecast.model.evictions import POD_START
 from forecast.model.fleet import Fleet
+from forecast.model.movable import usual_start_time
 from forecast.model.nodes import workloads_in_motion
-from forecast.model.other_pools import why_stranded
+from forecast.model.provisioning import may_strand, why_stranded
 from hooks import names
 from hooks.rotation.checks.budgets import is_operator_managed, is_role_pdb
 from hooks.rotation.health.controllers import workload_of
@@ -35,6 +38,8 @@ class Replica(NamedTuple):
     is_recovering: bool = False
     # Why no NodePool provisions a node for the Pod's replacement, or "" if one does.
     stranded: str = ""
+    # How long the Pod's replacement takes to become Ready once it has a node.
+    start_time: timedelta = POD_START
 
     @property
     def blocker(self) -> str:
@@ -95,19 +100,23 @@ def _with_budgets(
     moving: frozenset[str],
 ) -> Iterator[Replica]:
     near = fleet.pdbs_near(pods)
+    # A new node has yet to pull the images, however fast the last start was.
+    start_time = max(usual_start_time(pods), POD_START)
     for pod in pods:
         claim = claims.get(pod.node_name)
         budgets = tuple(pdb for pdb in near if pdb_selects_pod(pdb, pod) and _limits(pdb, pod))
-        stranded = "" if claim is None else why_stranded(fleet, claim, pod)
+        stranded = ""
+        is_recreated = pod.controller_kind and not pod.runs_to_completion
+        if claim is not None and is_recreated and may_strand(fleet, claim):
+            stranded = why_stranded(fleet, claim, pod)
         if len(budgets) != 1 or claim is None:
-            yield Replica(pod, claim, budgets, stranded=stranded)
+            yield Replica(pod, claim, budgets, stranded=stranded, start_time=start_time)
             continue
         has_role = is_role_pdb(fleet, budgets[0], pod)
         is_managed = claim.pool in safety and is_operator_managed(safety[claim.pool], budgets[0])
         is_recovering = bool(moving and moving & workloads_of((pod,), budgets))
-        yield Replica(
-            pod, claim, () if has_role or is_managed else budgets, has_role, is_recovering, stranded
-        )
+        limiting = () if has_role or is_managed else budgets
+        yield Replica(pod, claim, limiting, has_role, is_recovering, stranded, start_time)
 
 
 def _limits(budget: Budget, pod: Pod) -> bool:

@@ -19,8 +19,9 @@ from forecast.model.attempts import TICK
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.failed_nodes import FailedNode, affecting, find_failed_nodes
 from forecast.model.fleet import Fleet
+from forecast.model.job_ends import may_be_endless
 from forecast.model.linked_pools import linked_pools
-from forecast.model.other_pools import headroom_findings
+from forecast.model.other_pools import has_room_elsewhere
 from forecast.model.plan import initial_states_of
 from forecast.model.request import Request
 from forecast.model.request_outcomes import Outcome, last_end, outcomes_of
@@ -67,6 +68,8 @@ class RequestEstimate:
     """The NodeClaims that miss the deadline even with the ``changes``."""
     failed: Sequence[FailedNode] = ()
     """The failed nodes on whose retries the outcomes depend."""
+    late_with_endless_jobs: Sequence[Outcome] = ()
+    """The nodes that meet the deadline only if Pods without a time limit finish, with their end otherwise."""
 
     @property
     def late(self) -> list[Outcome]:
@@ -126,7 +129,24 @@ def estimate_request(
     obstacles = {pool.name: tuple(_pool_obstacles(fleet, pool, now)) for pool in pools}
     all_lives = (life for pool, own in unsimulated.items() for life in lives.get(pool) or own)
     failed = affecting(find_failed_nodes(states, all_lives), lambda claim: claim.name in names)
-    return RequestEstimate(outcomes, by, obstacles, changes, still_late, failed)
+    at_risk: Sequence[Outcome] = ()
+    is_promised = by is not None and not late and assumed.job_time is None
+    if is_promised and _awaits_possible_service(fleet, states, now):
+        endless = estimate_request(fleet, request, now, replace(assumed, job_time=2 * HORIZON))
+        at_risk = [each for each in endless.outcomes if each.is_late(by)]
+    return RequestEstimate(outcomes, by, obstacles, changes, still_late, failed, at_risk)
+
+
+def _awaits_possible_service(
+    fleet: Fleet, states: Iterable[InitialPoolState], now: datetime
+) -> bool:
+    for life in (life for state in states for life in state.lives if life.load.awaits_jobs):
+        awaited = {each.hazard.pod for each in life.load.hazards if each.is_estimate}
+        if any(
+            pod.key in awaited and may_be_endless(pod, now) for pod in fleet.pods_on(life.node_name)
+        ):
+            return True
+    return False
 
 
 def _span_of(claims: Iterable[Claim], now: datetime) -> timedelta:
@@ -172,9 +192,7 @@ def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
             yield f"Rotations are paused until {local(pause.until, UTC)}."
         elif pause.word != "halted":
             yield causes.as_sentence(pause.why)
-    yield from _blocking_findings(pool, policy, now)
-    for finding in headroom_findings(policy, pool, fleet.policies, fleet.pools()):
-        yield finding.message
+    yield from _blocking_findings(fleet, pool, policy, now)
 
 
 def _explain_missing_policy(governance: Governance) -> str:
@@ -190,9 +208,10 @@ def _explain_missing_policy(governance: Governance) -> str:
     return NO_POLICY
 
 
-def _blocking_findings(pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
+def _blocking_findings(fleet: Fleet, pool: Pool, policy: Policy, now: datetime) -> Iterator[str]:
     """Yield a message for each configuration problem that keeps the NodePool's nodes from being rotated."""
-    for finding in findings(Timetable(policy, pool, now), (), now):
+    room = has_room_elsewhere(policy, pool, fleet.policies, fleet.pools())
+    for finding in findings(Timetable(policy, pool, now), (), now, room_elsewhere=room):
         if finding.severity == "fatal" or finding.code == Code.NO_HEADROOM:
             yield finding.message
     yield from (

@@ -13,7 +13,7 @@ from forecast.model.attempts import REST_OF_SHUTDOWN
 from forecast.model.draining import is_shutting_down
 from forecast.model.evictions import Evictions
 from forecast.model.fleet import Fleet
-from forecast.model.other_pools import headroom_findings
+from forecast.model.other_pools import has_room_elsewhere
 from forecast.model.request import requested_claims
 from forecast.model.simulated_node import Assumptions, Cause, SimulatedNode
 from forecast.wording import counted, roughly
@@ -22,20 +22,25 @@ from hooks.rotation.checks.drain_blockers import (
     join_first,
 )
 from hooks.rotation.checks.hazards import blocking_hazard
-from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.policy.findings import findings
+from hooks.rotation.policy.due import is_requested
+from hooks.rotation.policy.feasibility import warnings_of_limits
 from hooks.rotation.policy.governance import NOT_GOVERNED, resolve_governance
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.rotation.policy.timetable import Timetable
 
 QUEUE_CAUSES: Final = frozenset(
-    {causes.WINDOWS_FULL, causes.NO_WINDOW, causes.DUE_TOO_LATE, Reason.WORKLOAD_BUSY}
+    {
+        causes.WINDOWS_FULL,
+        causes.NO_WINDOW,
+        causes.DUE_TOO_LATE,
+        causes.DRIFT_IGNORED,
+        Reason.WORKLOAD_BUSY,
+    }
 )
 """The causes for which a node only waits for its turn."""
 _OVERDUE_AFTER: Final = timedelta(hours=1)
@@ -146,25 +151,23 @@ def outcomes_of(
         else ends.of_removal(fleet.claims.get(claim.name, claim))
         for claim in claims
     ]
-    if governance.policy and (doubt := _unsimulated_blocker(fleet, pool, governance.policy, now)):
+    if governance.policy and (doubt := _unsimulated_blocker(fleet, pool, governance.policy)):
         return [
             Outcome(o.claim, "stays", None, doubt) if o.how == "rotated" else o for o in outcomes
         ]
     return outcomes
 
 
-def _unsimulated_blocker(fleet: Fleet, pool: Pool, policy: Policy, now: datetime) -> Cause | None:
+def _unsimulated_blocker(fleet: Fleet, pool: Pool, policy: Policy) -> Cause | None:
     """Return a reason not to promise the rotations that the simulation starts in the NodePool, or None."""
     if pool.health_unknown is not None:
         return Cause(Reason.HEALTH_UNKNOWN)
     # The nodes of the rotations in progress use up the limits only for a while.
     if not pool.limits or pool.active_lanes:
         return None
-    found = (
-        *findings(Timetable(policy, pool, now), (), now),
-        *headroom_findings(policy, pool, fleet.policies, fleet.pools()),
-    )
-    return Cause(Reason.NO_HEADROOM) if any(f.code == Code.NO_HEADROOM for f in found) else None
+    room = has_room_elsewhere(policy, pool, fleet.policies, fleet.pools())
+    is_full = any(warnings_of_limits(policy, pool, room_elsewhere=room))
+    return Cause(Reason.NO_HEADROOM) if is_full else None
 
 
 def _drift_delay(life: SimulatedNode, now: datetime) -> str:
@@ -208,6 +211,11 @@ class _Ends(NamedTuple):
         blocker = ungoverned or life.skip_cause
         if wait is not None and wait.code == causes.WINDOWS_FULL:
             wait = replace(wait, detail=_pace(self.policy))
+        is_wanted = self.policy.rotate_drifted or is_requested(
+            self.fleet.node_pools[claim.pool], life.claim
+        )
+        if claim.drifted and not is_wanted and (wait is None or wait.code == causes.DUE_TOO_LATE):
+            wait = Cause(causes.DRIFT_IGNORED, _drift_delay(life, self.now))
         hazards = life.load.hazards_at(self.now)
         if not blocker and blocking_hazard(
             hazards, self.policy, claim, self.now, last_chance=False

@@ -317,6 +317,11 @@ class SimulatedNode:
         return self.trigger == "Ahead" and self.rotation is not None
 
     @property
+    def counts_on_job(self) -> bool:
+        """Whether the node is rotated only if a Pod finishes as assumed."""
+        return self.load.awaits_jobs and self.rotation is not None and not self.rotation.last_chance
+
+    @property
     def has_unmovable_pods(self) -> bool:
         """Whether Pods block this node's rotation, because they cannot be evicted or fit on no new node."""
         blocking_codes = {Reason.NO_SUCCESSOR_POSSIBLE, Reason.DRAIN_CANNOT_END}

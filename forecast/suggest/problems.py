@@ -9,8 +9,8 @@ from typing import Final, Literal, TypeAlias
 
 from forecast.model import causes
 from forecast.model.fleet import Fleet
-from forecast.model.other_pools import STRANDED_ADVICE, why_stranded
 from forecast.model.policy_changes import SHORT_OF_TIME
+from forecast.model.provisioning import why_stranded
 from forecast.model.remedies import Results
 from forecast.model.simulated_node import SimulatedNode
 from forecast.suggest.needs import Needs, Request
@@ -18,7 +18,7 @@ from hooks.rotation.model.codes import Code
 from hooks.rotation.model.durations import ZERO, format_manifest_duration
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.schedule import duration_or_none
-from hooks.rotation.policy.unrotatable import is_retired
+from hooks.rotation.policy.unrotatable import STRANDED_ADVICE, is_retired
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 Outcome: TypeAlias = Literal["notRotated", "unchanged", "expires", "atRisk", "forced"]
@@ -97,6 +97,8 @@ def _stranded_pod_advice(fleet: Fleet, pool: str) -> str:
     """Return advice about the first Pod that not even Karpenter can move out of the NodePool, or else ""."""
     for claim in fleet.claims_of(pool):
         for pod in reschedulable_pods(fleet.pods_on(claim.node_name)):
+            if pod.runs_to_completion or not pod.controller_kind:
+                continue
             if why := why_stranded(fleet, claim, pod):
                 return (
                     f"Pod {pod.key} {why}. Change the Pod or add a NodePool that suits it. Otherwise it"

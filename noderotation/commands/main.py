@@ -20,7 +20,7 @@ from typing import Final
 import click
 from typing_extensions import override
 
-from noderotation.console import InputError, print_text
+from noderotation.console import TOO_DEEP, InputError, print_text
 from noderotation.flags.connection import connection_flags
 
 COMMANDS: Final = MappingProxyType(
@@ -96,7 +96,10 @@ class Commands(click.Group):
         # The traceback refers to everything that the command has built. It must be gone before there is
         # memory for a message.
         with suppress(MemoryError):
-            return super().invoke(ctx)
+            try:
+                return super().invoke(ctx)
+            except RecursionError:
+                raise InputError(TOO_DEEP) from None
         raise InputError(_OUT_OF_MEMORY)
 
     @override

@@ -9,11 +9,12 @@ import click
 
 from forecast.model.event_queue import ForecastTooLarge
 from forecast.model.simulated_node import Assumptions
-from forecast.report import build_report
+from forecast.what_if import build_reports
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
+from noderotation.output.what_if import summarize
 from noderotation.page.document import render_html
 from noderotation.page.server import LivePage
 
@@ -35,7 +36,8 @@ def command(*, source: Source, assumed: Assumptions, port: int) -> None:
     """
 
     def render_page() -> str:
-        return render_html(build_report(*read_snapshot(source), assumed), live=True)
+        report, what_if = build_reports(*read_snapshot(source), assumed)
+        return render_html(report, None if what_if is None else summarize(what_if), live=True)
 
     with suppress(KeyboardInterrupt), ExitStack() as stack:
         rounds = source.poll()

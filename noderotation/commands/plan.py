@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
 from functools import partial
 
 import click
 
 from forecast.inputs import Note
 from forecast.model.simulated_node import Assumptions
-from forecast.report import Report, build_report
-from forecast.selection import Question, SelectionError, narrow, select
-from noderotation.console import print_result, print_text, to_json
+from forecast.report import Report
+from forecast.selection import Question, Selection, SelectionError, is_bad_for, narrow, select
+from forecast.snapshot import Snapshot
+from forecast.what_if import WhatIf, build_reports
+from noderotation.console import print_note, print_result, print_text, to_json
 from noderotation.flags.comparison import comparison_flags
 from noderotation.flags.forecast import forecast_flags, what_if_flags
 from noderotation.flags.question import question_flags
@@ -23,11 +25,12 @@ from noderotation.flags.shared import output_flag
 from noderotation.inputs.forecast_source import DUMP_COMMAND, read_snapshot
 from noderotation.inputs.source import Source
 from noderotation.output import rollout, rollout_json
-from noderotation.output.answers.render import render_answer
+from noderotation.output.answers.render import first_paragraph, render_answer
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import printable
 from noderotation.output.rollout import CANNOT_TELL, Answer, confirmation
 from noderotation.output.text import plan_text
+from noderotation.output.what_if import Summary, summarize, what_if_fields
 from noderotation.page.document import render_html, render_svg
 from noderotation.progress import progress_reporter
 
@@ -66,14 +69,15 @@ def command(
     to see every node.
 
     The command reads the given files. If you give no file, it reads your cluster. A manifest after a
-    dump, or beside --context, is treated as if you had applied it. The command does not change
-    anything. Without a RotationPolicy, it shows what Karpenter does alone.
+    dump, or beside --context, is a what-if: the answer compares the cluster before and after it. The
+    command does not change anything. Without a RotationPolicy, it shows what Karpenter does alone.
 
-    The exit status is 1 if a node will expire before its RotationPolicy rotates it, or if the plan
-    reports a problem that stops all rotations in a NodePool. With --pool, --node, --namespace, --workload or
-    --next-window, only the selected nodes count. With --rotate-image or --by, it is 1 if a requested
-    node is late or is never replaced. It is 3 if only a successful retry of a failed rotation
-    avoids the status 1.
+    The exit status is 1 if a node will expire before its RotationPolicy rotates it, if a problem stops
+    all rotations in a NodePool, or if a what-if leaves a workload without a NodePool. With --pool, --node
+    or --next-window, only the selected nodes count. With --namespace or --workload, only the problems that
+    those workloads cause or suffer from count. With --rotate-image or --by, it is 1 if a requested or
+    Drifted node is late or is never replaced. It is 3 if the forecast cannot tell, because it does not
+    model a what-if, or because a retry must succeed or a Job must finish in time.
     """
     is_narrowed = question != Question()
     if is_narrowed and output in {"html", "svg"}:
@@ -90,39 +94,127 @@ def command(
     with progress_reporter() as progress:
         snapshot, now = read_snapshot(source)
         answer = None
+        earlier = ""
         if asked.images or asked.by is not None:
-            answer = preview(asked, question.pool, snapshot, now, assumed)
-            snapshot = replace(snapshot, fleet=answer.request.applied_to(snapshot.fleet))
-        forecast = partial(build_report, snapshot, now, assumed, partial(_show_share, progress))
-        result = answer if answer and is_about_request else forecast()
-    if not isinstance(result, Report):
-        fields = plan_json(forecast()) if output == "json" else {}
-        text = rollout.as_text(result, complete=complete)
-        print_result(output, {**fields, "request": rollout_json.as_json(result)}, text)
-        raise click.exceptions.Exit(rollout.exit_status(result.estimate))
-    result = _with_preview_note(result, answer, output) if answer else result
-    until = result.plan.until
-    if output in {"html", "svg"}:
-        drawn = result.plan if result.has_policy else result.alone
-        click.echo((render_html(result) if output == "html" else render_svg(drawn)).encode())
-    elif output == "json" and not is_narrowed:
-        click.echo(to_json(plan_json(result)))
-    elif output == "text" and complete and result.has_policy and not is_narrowed:
-        print_text(plan_text(result))
-    else:
-        try:
-            selection = select(result, question)
-        except SelectionError as error:
+            with_drifted = source.new_image or bool(snapshot.proposal and snapshot.proposal.drifted)
+            ask = partial(
+                preview, asked, question.pool, now=now, assumed=assumed, with_drifted=with_drifted
+            )
+            answer = ask(snapshot)
+            earlier = _answer_before(snapshot, ask)
+            snapshot = _with_request(snapshot, answer)
+        # The text about a request needs no plan of the whole cluster.
+        needs_plan = not (answer and is_about_request and output == "text") or snapshot.proposal
+        reports = None
+        if needs_plan:
+            reports = build_reports(snapshot, now, assumed, partial(_show_share, progress))
+    if answer and is_about_request:
+        raise click.exceptions.Exit(
+            _print_request(answer, reports, earlier, output, complete=complete)
+        )
+    if reports is not None:
+        report, what_if = reports
+        report = _with_preview_note(report, answer, output) if answer else report
+        raise click.exceptions.Exit(
+            _print_plan(report, what_if, question, output, complete=complete)
+        )
+
+
+def _with_request(snapshot: Snapshot, answer: Answer) -> Snapshot:
+    """Return the cluster with the previewed request, both before and after a what-if."""
+    proposal = snapshot.proposal
+    if proposal is not None:
+        proposal = replace(proposal, before=_with_request(proposal.before, answer))
+    return replace(snapshot, fleet=answer.request.applied_to(snapshot.fleet), proposal=proposal)
+
+
+def _answer_before(snapshot: Snapshot, ask: Callable[[Snapshot], Answer]) -> str:
+    """Return the verdict on the request without the what-if, or "" if there is no what-if."""
+    if snapshot.proposal is None:
+        return ""
+    with suppress(click.UsageError):
+        return rollout.first_sentence(ask(snapshot.proposal.before))
+    return "No node has a rotation request or is Drifted."
+
+
+def _print_request(
+    answer: Answer,
+    reports: tuple[Report, WhatIf | None] | None,
+    earlier: str,
+    output: str,
+    *,
+    complete: bool,
+) -> int:
+    """Print the answer about a request, and return the exit status."""
+    report, what_if = reports or (None, None)
+    text = rollout.as_text(answer, complete=complete)
+    summary = None
+    if what_if is not None:
+        summary = summarize(what_if.narrowed(Question(answer.selectors.pool)), earlier)
+        text = summary.before_text(text, complete=complete)
+    fields = plan_json(report) if report and output == "json" else {}
+    print_result(
+        output, {**what_if_fields(summary), **fields, "request": rollout_json.as_json(answer)}, text
+    )
+    return _status_of_change(summary) or rollout.exit_status(answer.estimate)
+
+
+def _print_plan(
+    whole: Report, what_if: WhatIf | None, question: Question, output: str, *, complete: bool
+) -> int:
+    """Print the plan or the answer to a question about it, and return the exit status."""
+    try:
+        selection = select(whole, question)
+    except SelectionError as error:
+        if what_if is None or not what_if.doubts:
             raise click.BadParameter(str(error), param_hint=error.flag) from None
-        until = selection.until or until
-        whole, result = result, narrow(result, selection) if is_narrowed else result
-        click.echo(render_answer(whole, result, selection, output, complete=complete))
-    raise click.exceptions.Exit(_exit_status(result, until))
+        # The question may be about the very workload that the forecast has left out.
+        print_note(str(error))
+        return _print_plan(whole, what_if, Question(), output, complete=complete)
+    is_narrowed = question != Question()
+    report = narrow(whole, selection) if is_narrowed else whole
+    summary = None if what_if is None else _summary_of(what_if, question)
+    if output == "html":
+        click.echo(render_html(report, summary).encode())
+    elif output == "svg":
+        click.echo(render_svg(report.plan if report.has_policy else report.alone, summary).encode())
+    elif output == "json" and not is_narrowed:
+        click.echo(to_json(what_if_fields(summary) | plan_json(report)))
+    elif output == "text" and complete and report.has_policy and not is_narrowed:
+        text = plan_text(report)
+        print_text(text if summary is None else summary.before_text(text, complete=True))
+    else:
+        click.echo(
+            render_answer(whole, report, selection, output, complete=complete, what_if=summary)
+        )
+    return _status_of_change(summary) or _exit_status(report, selection)
 
 
-def _exit_status(report: Report, until: datetime) -> int:
-    if report.is_bad:
+def _summary_of(what_if: WhatIf, question: Question) -> Summary:
+    part = what_if.narrowed(question)
+    # For whole NodePools, the table says all that the earlier answer would.
+    if question == Question(question.pool):
+        return summarize(part)
+    try:
+        return summarize(
+            part, first_paragraph(what_if.before, part.before, select(what_if.before, question))
+        )
+    except SelectionError as error:
+        return summarize(part, str(error))
+
+
+def _status_of_change(summary: Summary | None) -> int:
+    if summary is None:
+        return 0
+    if summary.doubts:
+        return CANNOT_TELL
+    return 1 if summary.what_if.stranded else 0
+
+
+def _exit_status(report: Report, selection: Selection) -> int:
+    if is_bad_for(report, selection):
         return 1
+    until = selection.until or report.plan.until
     if any(node.first_expiry < until for node in report.plan.failed):
         return CANNOT_TELL
     return 0

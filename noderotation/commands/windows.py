@@ -48,7 +48,11 @@ _MINUTE: Final = timedelta(minutes=1)
 def command(*, source: Source, ahead: timedelta | None, output: str) -> None:
     """Show when the maintenance windows of each RotationPolicy are open."""
     now, ahead = parse_at_flag(source.at), ahead or _DEFAULT_LOOKAHEAD
-    policies = read_inputs(source, print_note).policies
+    inputs = read_inputs(source, print_note)
+    policies = inputs.policies
+    for note in inputs.notes:
+        if note.topic in {"wrong kind", "overlay"}:
+            print_note(note.text)
     valid = [policy for policy in policies if isinstance(policy, Policy)]
     text = "\n\n".join(_format_policy(policy, now, ahead) for policy in valid)
     if not policies:

@@ -25,11 +25,18 @@ from noderotation.output.rollout import Answer
 
 
 def preview(
-    asked: PreviewFlags, pool: str | None, snapshot: Snapshot, now: datetime, assumed: Assumptions
+    asked: PreviewFlags,
+    pool: str | None,
+    snapshot: Snapshot,
+    now: datetime,
+    assumed: Assumptions,
+    *,
+    with_drifted: bool,
 ) -> Answer:
     """Return what ``rotate --dry-run`` would answer.
 
-    A deadline without images applies to the requests that the cluster already has.
+    A deadline without images applies to the requests that the cluster already has, or else to the
+    Drifted nodes. ``with_drifted`` makes it apply to both.
     """
     selectors, by = Selectors(pool, images=asked.images), asked.by
     fleet, zone = snapshot.fleet, load_zone(assumed.working_zone or "UTC")
@@ -48,13 +55,22 @@ def preview(
             raise click.BadParameter(str(error), param_hint="--rotate-image") from None
     else:
         request = Request(tuple(claim for pool in pools for claim in requested_claims(fleet, pool)))
+        drifted = [claim for pool in pools for claim in fleet.claims_of(pool.name) if claim.drifted]
+        if drifted and (with_drifted or not request.claims):
+            # Nothing is marked, because the question is what happens without a further request.
+            request = Request((*drifted, *(claim for claim in request.claims if not claim.drifted)))
+            selectors = Selectors(pool, drifted=True)
     if not request.claims and not any(isinstance(pool.due_before, datetime) for pool in pools):
         raise click.UsageError(
-            "No node has a rotation request. To check the deadline for an image, add --rotate-image ID."
+            "No node has a rotation request or is Drifted. To check the deadline for the next image, add"
+            " --new-image. For an image that nodes have now, add --rotate-image ID."
             f" {describe_images(filter(selectors.match, fleet.claims.values()))}"
         )
     estimate = estimate_request(fleet, request, now, assumed, deadline)
-    notes = [*request.notes, *(str(note) for note in snapshot.inputs.notes if note.topic is None)]
+    notes = [
+        *request.notes,
+        *(str(note) for note in snapshot.inputs.notes if note.topic in {None, "wrong kind"}),
+    ]
     return Answer(
         selectors, request, estimate, zone, is_preview=True, notes=notes, is_partial=has_caveat()
     )

@@ -32,7 +32,8 @@ from noderotation.inputs.documents import (
     parse_document,
     text_at,
 )
-from noderotation.inputs.overlays import Overlays, is_dump, split_off_manifests
+from noderotation.inputs.manifests import is_dump, split_off_manifests
+from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.policy_manifest import ignored_settings
 from noderotation.inputs.source import Source
 
@@ -86,7 +87,8 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
         text_at(mapping_at(node, "metadata"), "labels", names.NODEPOOL_LABEL)
         for node in nodes.values()
     )
-    inputs = _parse_inputs(by_kind, [*overlays.notes(), *ignored, *map(Note, notes)])
+    changes = (Note(text, topic="overlay") for text in (*overlays.doubts(), *overlays.changes()))
+    inputs = _parse_inputs(by_kind, [*changes, *ignored, *map(Note, notes)])
     inputs = inputs.with_drift(overlays.drifted_claims, source.start())
     return replace(inputs, node_pool_labels=tuple(labels))
 
@@ -130,7 +132,7 @@ def _group_by_kind(objects: Iterable[Document]) -> tuple[list[list[Document]], l
         if kind in by_kind:
             repeated[kind] += _add(by_kind[kind], document, kind)
         # An object with a UID comes from a dump, in which other kinds are no mistake.
-        elif not (kind and text_at(document.value, "metadata", "uid")):
+        elif _meant_kind(kind) or not (kind and text_at(document.value, "metadata", "uid")):
             ignored[
                 f"of kind {kind}" if kind else f"without a kind in {document.source}", kind
             ] += 1
@@ -198,24 +200,26 @@ def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:
     )
 
 
+def _meant_kind(kind: str) -> str:
+    """Return the supported kind of which ``kind`` is a miscased or plural form, or else ""."""
+    singular = kind.casefold().replace("policies", "policy").rstrip("s")
+    return next((each for each in _VERSIONS if each.casefold() == singular), "")
+
+
 def _ignored_kind_note(description: str, kind: str, count: int) -> Note:
     """Return a note that ``count`` objects of an unsupported kind were ignored.
 
     If ``kind`` differs from a supported kind only in case or by a plural "s", the note gives the
     correct spelling.
     """
-    suggestion = next(
-        (
-            supported
-            for supported in _VERSIONS
-            if kind.casefold().rstrip("s") == supported.casefold()
-        ),
-        "",
-    )
+    suggestion = _meant_kind(kind)
     objects = "1 object" if count == 1 else f"{count} objects"
     text = f"Ignored {objects} {description}"
     if suggestion:
-        return Note(f"{text}. Did you mean kind: {suggestion}?")
+        return Note(f"{text}. Did you mean kind: {suggestion}?", topic="wrong kind")
+    if kind.startswith(f"{names.POLICY_KIND} of "):
+        version = "/".join(_VERSIONS[names.POLICY_KIND])
+        return Note(f"{text}. Did you mean apiVersion: {version}?", topic="wrong kind")
     text += ", because this command does not need such objects."
     return Note(text, topic="ignored objects")
 

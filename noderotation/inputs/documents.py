@@ -17,7 +17,7 @@ from typing import Any, Final, TypeAlias, TypeVar
 
 from hooks.protocol.errors import ShapeError
 from hooks.protocol.suggestions import format_value
-from noderotation.console import InputError, print_note
+from noderotation.console import MAX_DEPTH, TOO_DEEP, InputError, print_note
 from noderotation.inputs.file_text import MIB, UnusableText, read_text
 from noderotation.inputs.text_values import parse_values
 
@@ -43,8 +43,8 @@ class Document:
     source: str
     value: Json
     listed: bool = False
-    is_complete: bool = False
-    """Whether the object replaces a stored one as a whole, as it does when Helm renders it."""
+    chart_values: Json | None = None
+    """The Helm values from which the object is rendered. It then replaces a stored one as a whole."""
 
 
 def mapping_at(value: Json, key: str) -> Json:
@@ -141,13 +141,29 @@ def read_documents(
         for line, value in values:
             is_empty = is_empty and value is None
             for each in () if value is None else _objects_in(value, line):
-                yield from _unpack_lists(Document(source, each, listed))
+                yield from map(_checked_depth, _unpack_lists(Document(source, each, listed)))
         if is_empty:
             on_empty(source)
     except OSError as error:
         raise InputError(f"{source}: {error.strerror or error}") from None
     except UnusableText as error:
         raise InputError(f"{source}: {error}") from None
+    except RecursionError:
+        raise InputError(f"{source}: {TOO_DEEP}") from None
+
+
+def _checked_depth(document: Document) -> Document:
+    """Return the document, or raise :class:`InputError` if it is too deep for a recursive function."""
+    # A walk through a whole dump would take too long. `main` reports what slips through here.
+    if text_at(document.value, "metadata", "uid"):
+        return document
+    level: list[Any] = [document.value]
+    for _ in range(MAX_DEPTH):
+        members = (each.values() if isinstance(each, dict) else each for each in level)
+        level = [part for own in members for part in own if isinstance(part, dict | list)]
+        if not level:
+            return document
+    raise InputError(f"{document.source}: {TOO_DEEP}")
 
 
 def subfolders(paths: tuple[str, ...]) -> list[str]:

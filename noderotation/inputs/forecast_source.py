@@ -8,13 +8,15 @@ from datetime import datetime
 from typing import Final
 
 from forecast.inputs import Note
-from forecast.snapshot import Snapshot
+from forecast.snapshot import Proposal, Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
 from noderotation.console import InputError
 from noderotation.inputs.cluster_reading import open_listing, read_all_pools
 from noderotation.inputs.documents import Document
-from noderotation.inputs.overlays import Overlays, is_dump, split_off_manifests
+from noderotation.inputs.helm_values import unmodelled_values
+from noderotation.inputs.manifests import is_dump, split_for_forecast
+from noderotation.inputs.overlays import Overlays
 from noderotation.inputs.partial_input import check_completeness
 from noderotation.inputs.snapshot import parse_snapshot
 from noderotation.inputs.source import Source
@@ -36,12 +38,12 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     is_live = not source.files or (source.context is not None and not is_dump(documents))
     if is_live:
         overlays = Overlays(documents)
-        loaded = _from_cluster(source, overlays, notes)
+        before, loaded = _from_cluster(source, overlays, notes)
     else:
-        documents, manifests = split_off_manifests(documents)
+        documents, manifests = split_for_forecast(documents)
         overlays = Overlays(manifests)
         loaded = _from_files(source, overlays.apply_to_all(documents), notes)
-    loaded = loaded.with_drift(overlays.drifted_claims, now)
+        before = parse_snapshot(documents) if overlays.is_what_if else None
     if not is_live and (newest := source.time_of_dump(loaded.newest, now)) is not None:
         age = "in the past" if newest < now else "in the future"
         notes.append(
@@ -50,20 +52,38 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
             f"start time."
         )
         now = newest.replace(microsecond=0)
-    if source.graceful_drain or source.protect_last_replica:
-        loaded = loaded.with_graceful_drain(protect_last_replica=source.protect_last_replica)
+    loaded = _with_flags(source, loaded, now)
+    unmodelled = (
+        text for each in overlays.chart_values for text in unmodelled_values(each, loaded.fleet)
+    )
+    doubts = (*overlays.doubts(), *dict.fromkeys(unmodelled))
+    changes = () if before is None else tuple(overlays.changes())
+    if before is not None:
+        drifted = frozenset(overlays.drifted_claims)
+        loaded = loaded.with_drift(drifted, now).with_written_budgets(overlays.changed_budgets, now)
+        proposal = Proposal(_with_flags(source, before, now), changes, doubts, drifted)
+        loaded = replace(loaded, proposal=proposal)
+    # Short outputs show only the first notes, and those about a what-if matter most.
+    first = [Note(text, topic="overlay") for text in (*doubts, *changes)]
+    if source.new_image:
+        first.append(Note("Because of --new-image, every node is Drifted from the start."))
     if source.as_if_active:
-        loaded = loaded.as_if_active()
         notes.append(
             "Because of --as-if-active, this forecast ignores suspensions and dry-run mode."
         )
-    # Short outputs show only the first notes, and those about a what-if matter most.
-    first = list(overlays.notes())
-    if source.new_image:
-        loaded = loaded.with_drift(loaded.fleet.claims, now)
-        first.append(Note("Because of --new-image, every node is Drifted from the start."))
     every_note = (*first, *map(Note, notes), *loaded.inputs.notes)
     return replace(loaded, inputs=replace(loaded.inputs, notes=every_note)), now
+
+
+def _with_flags(source: Source, cluster: Snapshot, now: datetime) -> Snapshot:
+    """Return the cluster as the flags describe it. They apply both before and after a manifest."""
+    if source.graceful_drain or source.protect_last_replica:
+        cluster = cluster.with_graceful_drain(protect_last_replica=source.protect_last_replica)
+    if source.as_if_active:
+        cluster = cluster.as_if_active()
+    if source.new_image:
+        cluster = cluster.with_drift(cluster.fleet.claims, now)
+    return cluster
 
 
 def _from_files(source: Source, documents: Iterable[Document], notes: list[str]) -> Snapshot:
@@ -79,11 +99,15 @@ def _from_files(source: Source, documents: Iterable[Document], notes: list[str])
     return loaded
 
 
-def _from_cluster(source: Source, overlays: Overlays, notes: list[str]) -> Snapshot:
+def _from_cluster(
+    source: Source, overlays: Overlays, notes: list[str]
+) -> tuple[Snapshot | None, Snapshot]:
+    """Return the cluster without the manifests if they are a what-if, and the cluster with them."""
     with open_listing(source, notes, overlays) as listing:
         loaded = read_all_pools(listing)
+    before = listing.unchanged.build() if overlays.is_what_if else None
     if not (added := overlays.new_objects()):
-        return loaded
+        return before, loaded
     for document in added:
         listing.objects.add(document)
-    return listing.objects.build()
+    return before, listing.objects.build()

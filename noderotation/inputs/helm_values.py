@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Final
 
+from forecast.model.fleet import Fleet
 from hooks import names
 from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.model.policy import Policy
 from noderotation.console import InputError
 from noderotation.inputs.documents import Document, Json, mapping_at
 from noderotation.inputs.file_text import UnusableText
@@ -96,4 +98,29 @@ def _policies(source: str, values: Json) -> Iterator[Document]:
             "metadata": {"name": str(name)},
             "spec": spec,
         }
-        yield Document(source, manifest | status, is_complete=True)
+        yield Document(source, manifest | status, chart_values=values)
+
+
+def sets_up_features(values: Json) -> bool:
+    """Return whether the values have more than the policies that can matter to a forecast."""
+    return bool(values.keys() & {"recommended", "drain", "moveFirst"})
+
+
+def unmodelled_values(values: Json, fleet: Fleet) -> Iterator[str]:
+    """Yield a sentence if the values set noderotation up differently from what the forecast assumes."""
+    default = True if values.get("recommended") is True else None
+    drain = mapping_at(values, "drain")
+    protects = fleet.drain_rules.terms.protect_last_replica
+    assumed = {"enabled": fleet.graceful_drain}
+    if fleet.graceful_drain:
+        assumed["protectLastReplica"] = protects
+    for key, is_on in assumed.items():
+        wanted = default if drain.get(key) is None else drain[key]
+        if isinstance(wanted, bool) and wanted != is_on:
+            advice = (
+                " To preview it, add --graceful-drain or --protect-last-replica." if wanted else ""
+            )
+            yield f"The forecast does not model a change of the Helm value drain.{key}.{advice}"
+    moves_first = any(isinstance(each, Policy) and each.move_first for each in fleet.policies)
+    if moves_first and mapping_at(values, "moveFirst").get("enabled") is False:
+        yield "The forecast does not model the strategy MoveFirst without the Helm value moveFirst.enabled."

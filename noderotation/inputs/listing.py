@@ -104,6 +104,8 @@ class Listing:
         overlays: Overlays | None = None,
     ) -> None:
         self._overlays = overlays or Overlays()
+        self.unchanged = SnapshotBuilder()
+        """The objects without the ``overlays`` if those are a what-if, and otherwise none."""
         self.objects, self._before_install = SnapshotBuilder(), before_install
         self._connection, self._notes, self._required = connection, notes, required
         self._answered: set[Query] = set()
@@ -210,6 +212,9 @@ class Listing:
                 self._answered.add(found)
                 stored = Document(CLUSTER, {**item, "kind": kind, "apiVersion": version})
                 self.objects.add(self._overlays.apply(stored))
+                # The policies come first, and show whether there will be a comparison.
+                if self._overlays.is_what_if:
+                    self.unchanged.add(stored)
         return count
 
     def _serves(self, kind: str) -> bool:
@@ -249,6 +254,7 @@ class Listing:
             self._answered.add(Query(kind))
         else:
             self.objects.lists_autoscalers |= kind == AUTOSCALER
+            self.unchanged.lists_autoscalers |= kind == AUTOSCALER
 
 
 def _path(query: Query) -> str:

@@ -1,111 +1,42 @@
-"""Apply the user's manifests to the objects of a dump or a cluster, as ``kubectl apply`` would.
+"""Apply the user's manifests to the objects of a dump or a cluster, and say what they change.
 
 Nothing is written. :mod:`noderotation.inputs.reactions` adds what the cluster would do about each change.
 """
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
-from typing import Final, TypeAlias
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
 
-from forecast.inputs import Note
 from forecast.wording import counted
 from hooks import names
 from hooks.protocol.suggestions import format_value
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.console import InputError
 from noderotation.inputs import reactions
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
-from noderotation.inputs.helm_values import POLICY_FIELDS
-
-_Key: TypeAlias = tuple[str, str, str, str]
-
-_LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
-_HASH: Final = "karpenter.sh/nodepool-hash"
-_POD_OWNERS: Final = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job"})
-_NAMESPACED_KINDS: Final = _POD_OWNERS | {"PodDisruptionBudget", "HorizontalPodAutoscaler"}
-_CLUSTER_GROUPS: Final = frozenset({"karpenter.sh", names.POLICY_GROUP})
-"""The API groups whose objects have no namespace. kubectl ignores one in their manifests."""
-_NODE_CLASS: Final = (
-    "The forecast ignores node classes. If the nodes drift, use `plan --new-image`."
+from noderotation.inputs.helm_values import sets_up_features
+from noderotation.inputs.manifests import (
+    NAMESPACED_KINDS,
+    Key,
+    key_of,
+    require_same_cluster,
+    uid_of,
 )
-_PERMANENT_KINDS: Final = frozenset({"NodePool", "Namespace"})
-"""The kinds whose objects are hardly ever recreated, so that a second UID shows a second cluster."""
-_PERMANENT_SYSTEM_KINDS: Final = frozenset({"Deployment", "DaemonSet"})
-"""The same for the namespace kube-system. They tell clusters apart whose NodePools have other names."""
+from noderotation.inputs.merging import (
+    PDB,
+    TEMPLATE_SPEC,
+    Path,
+    differences,
+    is_whole,
+    last_applied,
+    merge,
+    value_at,
+)
+from noderotation.inputs.modelled import advice_for, is_modelled_kind, unmodelled_fields
 
-
-def is_dump(documents: Iterable[Document]) -> bool:
-    """Return whether the objects describe a cluster's nodes, and not only its configuration."""
-    return any(each.value.get("kind") == names.NODECLAIM_KIND for each in documents)
-
-
-def split_off_manifests(documents: Sequence[Document]) -> tuple[list[Document], list[Document]]:
-    """Return the objects of a dump with its NodePools first, and the manifests that change those objects."""
-    dump_files = {each.source for each in documents if is_dump((each,))}
-    first_copies: dict[_Key, Document] = {}
-    stored = []
-    manifests = []
-    added: set[_Key] = set()
-    follows_dump = False
-    for document in documents:
-        key = _key_of(document.value)
-        first = first_copies.setdefault(key, document)
-        if first is document and follows_dump and not _uid_of(document) and _is_noted(key[1]):
-            added.add(key)
-        follows_dump |= key[1] == names.NODEPOOL_KIND and bool(_uid_of(document))
-        if key in added or (first is not document and _changes(first, document, dump_files)):
-            manifests.append(document)
-        else:
-            stored.append(document)
-    stored.sort(key=lambda each: each.value.get("kind") != names.NODEPOOL_KIND)
-    return stored, manifests
-
-
-def _is_noted(kind: str) -> bool:
-    """Return whether a new object of this kind is validated, or gets a note if it has no effect."""
-    return kind in {names.NODEPOOL_KIND, *_NAMESPACED_KINDS} or kind.endswith("NodeClass")
-
-
-def _changes(first: Document, later: Document, dump_files: set[str]) -> bool:
-    """Return whether the later copy of an object is an edit of the first one."""
-    if _uid_of(later):
-        _require_same_cluster(first, later)
-        return bool(_uid_of(first)) and _is_edited_copy(first.value, later.value)
-    if _uid_of(first):
-        return True
-    # A handwritten cluster has no UIDs. Its policies are manifests, which a later one replaces.
-    is_handwritten = first.source in dump_files and first.source != later.source
-    return is_handwritten and first.value.get("kind") != names.POLICY_KIND
-
-
-def _is_edited_copy(first: Json, later: Json) -> bool:
-    """Return whether a dumped object was edited by hand. The API server would have raised its generation."""
-    old, new = (mapping_at(each, "metadata").get("generation") for each in (first, later))
-    # Karpenter would also have renewed its hash, which a server-side dry run does not do.
-    hashes = [
-        text_at(mapping_at(each, "metadata"), "annotations", _HASH) for each in (first, later)
-    ]
-    is_unprocessed = old == new or (all(hashes) and hashes[0] == hashes[1])
-    is_configuration = first.get("kind") not in {"Pod", "Node", names.NODECLAIM_KIND}
-    return is_configuration and is_unprocessed and first.get("spec") != later.get("spec")
-
-
-def _require_same_cluster(first: Document, later: Document) -> None:
-    _, kind, namespace, name = _key_of(first.value)
-    is_permanent = kind in _PERMANENT_KINDS or (
-        kind in _PERMANENT_SYSTEM_KINDS and namespace == "kube-system"
-    )
-    uids = _uid_of(first), _uid_of(later)
-    if is_permanent and all(uids) and uids[0] != uids[1]:
-        raise InputError(
-            f"The input comes from two clusters: {kind} {name[:253]!r} has the UID {uids[0][:64]!r} in"
-            f" {first.source}, and {uids[1][:64]!r} in {later.source}. Run the command once for each"
-            " cluster. To apply one cluster's object to the other, remove its metadata.uid."
-        )
+_NODE_CLASS_NAME: Final = (*TEMPLATE_SPEC, "nodeClassRef", "name")
 
 
 class Overlays:
@@ -113,35 +44,80 @@ class Overlays:
 
     def __init__(self, manifests: Iterable[Document] = (), *, checks_policies: bool = True) -> None:
         """Keep the manifests. Without ``checks_policies``, the caller reports invalid policies itself."""
-        self._manifests: defaultdict[_Key, list[Document]] = defaultdict(list)
+        self._manifests: defaultdict[Key, list[Document]] = defaultdict(list)
         for manifest in manifests:
-            self._manifests[_key_of(manifest.value)].append(manifest)
+            self._manifests[key_of(manifest.value)].append(manifest)
         self._checks_policies = checks_policies
-        self._applied: dict[_Key, tuple[Json, Document]] = {}
+        self._applied: dict[Key, tuple[Document, Document]] = {}
         self._drifted: defaultdict[str, set[str]] = defaultdict(set)
+        self._owners: dict[Key, str] = {}
+        self._doubts: dict[Key, str] = {}
+        self._node_classes: set[str] = set()
+        self.is_what_if = any(key[1] != names.POLICY_KIND for key in self._manifests) or any(
+            map(sets_up_features, self.chart_values)
+        )
+        """False if the manifests only add the first policies, which every plan compares with having none."""
 
     @property
     def drifted_claims(self) -> set[str]:
         """The names of the NodeClaims that Karpenter would mark as Drifted because of the manifests."""
         return set[str]().union(*self._drifted.values())
 
+    @property
+    def chart_values(self) -> list[Json]:
+        """The Helm values from which manifests were rendered."""
+        return [e.chart_values for own in self._manifests.values() for e in own if e.chart_values]
+
+    @property
+    def changed_budgets(self) -> set[str]:
+        """The PDBs that are new or have a new ``spec``, as ``namespace/name``."""
+        same = {
+            k for k, (a, b) in self._applied.items() if a.value.get("spec") == b.value.get("spec")
+        }
+        return {f"{key[2]}/{key[3]}" for key in self._manifests.keys() - same if key[1] == PDB}
+
     def apply(self, stored: Document) -> Document:
         """Return the object after its manifests. Raise InputError if the API server would refuse one."""
         if not self._manifests:
             return stored
-        key = _key_of(stored.value)
+        key = key_of(stored.value)
+        result = self._changed(key, stored) if key in self._manifests else stored
+        if key[1] == names.NODECLAIM_KIND:
+            self._note_drift(result.value)
+        elif key[1] == names.NODEPOOL_KIND:
+            self._node_classes.add(str(value_at(stored.value, _NODE_CLASS_NAME)))
+        elif key[1].endswith("NodeClass"):
+            self._node_classes.add(key[3])
+        elif key[1] == names.POLICY_KIND:
+            self.is_what_if = True
+            self._note_omitted_policy(key, stored.value)
+        return result
+
+    def _changed(self, key: Key, stored: Document) -> Document:
         result = stored
-        for manifest in self._manifests.get(key, ()):
-            _require_same_cluster(stored, manifest)
-            changed = Document(manifest.source, _applied(result.value, manifest))
+        for manifest in self._manifests[key]:
+            require_same_cluster(stored, manifest)
+            merged = merge(result.value, manifest)
+            changed = Document(
+                manifest.source, _with_same_template(result.value, manifest.value, merged.value)
+            )
             if self._checks_policies or key[1] != names.POLICY_KIND:
                 reactions.validate(result.value, changed)
             result = changed
-        if result is not stored:
-            result = Document(result.source, reactions.with_new_status(stored.value, result.value))
-            self._applied[key] = stored.value, result
-        if key[1] == names.NODECLAIM_KIND:
-            self._note_drift(result.value)
+            self._owners[key] = merged.assumed_owner
+            if merged.undecided:
+                fields = format_name_list([".".join(path) for path in merged.undecided], 3)
+                self._doubts[key] = (
+                    f"The manifest of {_title(key)} omits {fields}, and nothing shows whether your tool"
+                    " removes omitted fields. Write the value to keep it, or null to remove it."
+                )
+        if unknown := list(unmodelled_fields(stored.value, result.value)):
+            self._doubts[key] = _describe_unknown_fields(key, unknown, result.value)
+            # A Deployment with more replicas but the same Pods, for example, would look broken.
+            if not is_modelled_kind(stored.value):
+                result = stored
+        result = Document(result.source, reactions.with_new_status(stored.value, result.value))
+        self._applied[key] = stored, result
         return result
 
     def apply_to_all(self, stored: Iterable[Document]) -> list[Document]:
@@ -151,140 +127,162 @@ class Overlays:
 
     def _note_drift(self, claim: Json) -> None:
         pool = text_at(mapping_at(claim, "metadata"), "labels", names.NODEPOOL_LABEL)
-        change = self._applied.get(("karpenter.sh", names.NODEPOOL_KIND, "default", pool))
-        if change is not None and reactions.drifts(claim, change[0], change[1].value):
-            self._drifted[pool].add(text_at(claim, "metadata", "name"))
+        key = "karpenter.sh", names.NODEPOOL_KIND, "default", pool
+        if key not in self._applied:
+            return
+        old, new = (each.value for each in self._applied[key])
+        name = text_at(claim, "metadata", "name")
+        if reactions.may_end_drift(claim, old, new):
+            self._doubts.setdefault(
+                key,
+                f"The new template of NodePool {pool} may be the one that NodeClaim {name} was created"
+                " from. The forecast does not model that Karpenter then ends the node's drift.",
+            )
+        if reactions.drifts(claim, old, new):
+            self._drifted[pool].add(name)
 
-    def new_objects(self) -> list[Document]:
-        """Return the manifests for which :meth:`apply` has seen no object, and validate them."""
-        added = [
-            manifest
-            for key, manifests in self._manifests.items()
-            if key not in self._applied
-            for manifest in manifests
-        ]
-        for manifest in added:
-            # An invalid new NodePool or policy becomes a finding instead.
-            if manifest.value.get("kind") in _NAMESPACED_KINDS:
-                reactions.validate(None, manifest)
+    def _note_omitted_policy(self, key: Key, policy: Json) -> None:
+        is_helms = (
+            value_at(policy, ("metadata", "labels", "app.kubernetes.io/managed-by")) == "Helm"
+        )
+        if is_helms and self.chart_values and key not in self._manifests:
+            self._doubts[key] = (
+                f"The Helm values lack {_title(key)}, which Helm may therefore delete. The forecast does"
+                " not model a deletion. Pass all values files, or take the policy out of the dump."
+            )
+
+    def _added(self) -> dict[Key, Document]:
+        """Return the objects that only the manifests define. A later whole manifest replaces an earlier."""
+        added = {}
+        for key, (first, *later) in self._manifests.items():
+            if key not in self._applied:
+                added[key] = first
+                for each in later:
+                    added[key] = replace(each, value=merge(added[key].value, each).value)
         return added
 
-    def notes(self) -> Iterator[Note]:
-        """Return what each manifest changes, and what follows from that."""
-        texts = [self._describe_change(key, *change) for key, change in self._applied.items()]
-        texts += filter(None, map(_describe_new_object, self.new_objects()))
-        return (Note(text, topic="overlay") for text in texts)
+    def new_objects(self) -> list[Document]:
+        """Return the new objects that the forecast models, and validate all new objects."""
+        added = self._added()
+        for key, manifest in added.items():
+            # An invalid new NodePool or policy becomes a finding instead.
+            if key[1] in NAMESPACED_KINDS:
+                reactions.validate(None, manifest)
+        if not self._checks_policies:
+            return [each for key in added for each in self._manifests[key]]
+        # The parser reports an object that has no kind.
+        return [e for e in added.values() if is_modelled_kind(e.value) or not e.value.get("kind")]
 
-    def _describe_change(self, key: _Key, old: Json, new: Document) -> str:
+    def doubts(self) -> list[str]:
+        """Return a message for each object whose change the forecast does not model."""
+        added = self._added()
+        doubts = {
+            key: _doubt_about_new(key, new.value) for key, new in added.items()
+        } | self._doubts
+        for key, new in ({key: new for key, (_, new) in self._applied.items()} | added).items():
+            name = str(value_at(new.value, _NODE_CLASS_NAME))
+            if (
+                key[1] == names.NODEPOOL_KIND
+                and name not in self._node_classes
+                and not doubts.get(key)
+            ):
+                doubts[key] = (
+                    f"{_title(key)} gets the node class {format_value(name)}, which no NodePool uses yet."
+                    " The forecast cannot see whether it exists. Add your node classes to the dump."
+                )
+        return list(filter(None, doubts.values()))
+
+    def changes(self) -> list[str]:
+        """Return what each modelled manifest changes. The manifests that change nothing come last."""
+        texts = []
+        unchanged = []
+        for key, (old, new) in self._applied.items():
+            if differences(old.value, new.value):
+                texts.append(self._describe_change(key, old.value, new))
+            elif key not in self._doubts:
+                unchanged.append(f"{new.source} changes nothing in {_title(key)}.")
+        for key, new in self._added().items():
+            if key[1] == names.NODEPOOL_KIND:
+                texts.append(
+                    f"{new.source} adds {_title(key)}, which has no nodes in the forecast."
+                )
+            elif is_modelled_kind(new.value) and self._checks_policies:
+                texts.append(f"{new.source} adds {_title(key)}.")
+        return texts + unchanged
+
+    def _describe_change(self, key: Key, old: Json, new: Document) -> str:
         _, kind, _, name = key
-        changes = list(_differences(old, new.value))
-        if not changes:
-            text = f"{new.source} changes nothing in {kind} {name}."
-        else:
-            text = f"{new.source} changes {kind} {name}: {format_name_list(changes, 3)}."
+        changes = [_describe_field(*each) for each in differences(old, new.value)]
+        text = f"{new.source} changes {_title(key)}: {format_name_list(changes, 3)}."
         if kind == names.NODEPOOL_KIND and (count := len(self._drifted.get(name, ()))):
             text += f" That drifts {counted(count, 'node')}."
         if kind == names.NODEPOOL_KIND and reactions.unblocks_drift(old, new.value):
             text += " It removes the disruption budget that blocks drift."
-        if kind in _POD_OWNERS and changes:
-            text += " The forecast does not add, remove or restart its Pods."
-        if kind.endswith("NodeClass") and changes:
-            text += f" {_NODE_CLASS}"
-        if _uid_of(self._manifests[key][-1]):
+        if kind == names.NODEPOOL_KIND and reactions.ends_consolidation_pause(old, new.value):
+            text += " It also ends a pause of consolidation, whose drains no forecast counts."
+        if owner := self._owners[key]:
+            text += f" {owner} is assumed to have set, and so to remove, the omitted fields."
+        if uid_of(self._manifests[key][-1]):
             text += f" The last copy of each {kind} is used."
         return text
 
 
-def _describe_new_object(new: Document) -> str | None:
-    """Return why the forecast does not show an added object's effect, or None if it does."""
-    _, kind, _, name = _key_of(new.value)
-    if kind in _NAMESPACED_KINDS and not text_at(new.value, "metadata", "namespace"):
-        return f"In {new.source}, {kind} {name} has no effect. Give it a metadata.namespace."
-    if kind == names.NODEPOOL_KIND:
-        return f"{new.source} adds NodePool {name}, which has no nodes in the forecast."
-    if kind.endswith("NodeClass"):
-        return f"{new.source} has the {kind} {name}. {_NODE_CLASS}"
-    return None
+def _with_same_template(stored: Json, manifest: Json, merged: Json) -> Json:
+    """Return a workload with its stored Pod template, which has defaults, if the manifest has the same."""
+    path = "spec", "template"
+    template = value_at(manifest, path)
+    if (
+        is_modelled_kind(stored)
+        or template is None
+        or template != value_at(last_applied(stored), path)
+    ):
+        return merged
+    if not _is_part_of(template, value_at(stored, path)):
+        return merged
+    return merged | {"spec": merged["spec"] | {"template": value_at(stored, path)}}
 
 
-def _key_of(value: Json) -> _Key:
-    group = str(value.get("apiVersion")).rpartition("/")[0]
-    namespace = "" if group in _CLUSTER_GROUPS else text_at(value, "metadata", "namespace")
-    return group, str(value.get("kind")), namespace or "default", text_at(value, "metadata", "name")
+def _is_part_of(part: object, whole: object) -> bool:
+    if isinstance(part, dict) and isinstance(whole, dict):
+        return all(_is_part_of(member, whole.get(key)) for key, member in part.items())
+    if isinstance(part, list) and isinstance(whole, list):
+        return len(part) == len(whole) and all(map(_is_part_of, part, whole))
+    return part == whole
 
 
-def _uid_of(document: Document) -> str:
-    return text_at(document.value, "metadata", "uid")
+def _doubt_about_new(key: Key, new: Json) -> str:
+    """Return why the forecast does not show an added object's effect, or "" if it does."""
+    if not new.get("kind"):
+        return ""
+    if not is_modelled_kind(new):
+        return (
+            f"The forecast does not model the manifest of {_title(key)}. {advice_for(new)}".rstrip()
+        )
+    if key[1] == PDB and not text_at(new, "metadata", "namespace"):
+        return f"{_title(key)} has no effect. Give it a metadata.namespace."
+    if key[1] != names.POLICY_KIND and not is_whole(new):
+        return f"The cluster has no {_title(key)} to change. Correct the name, or write a whole manifest."
+    # A new NodePool has no nodes that its other fields could affect.
+    unknown = list(unmodelled_fields({"kind": PDB}, new)) if key[1] == PDB else []
+    return _describe_unknown_fields(key, unknown, new) if unknown else ""
 
 
-def _applied(stored: Json, manifest: Document) -> Json:
-    """Return the object as the API server stores it after the manifest has been applied."""
-    written = manifest.value
-    if _replaces_spec(stored, manifest):
-        return _merged(_without(stored, {"spec": stored.get("spec")}, written), written)
-    without_status = {key: part for key, part in written.items() if key != "status"}
-    return _merged(_without(stored, _last_applied(stored), written), without_status)
+def _describe_unknown_fields(key: Key, fields: list[str], value: Json) -> str:
+    named = format_name_list(fields, 2)
+    return f"The forecast does not model the change of {named} in {_title(key)}. {advice_for(value)}".rstrip()
 
 
-def _replaces_spec(stored: Json, manifest: Document) -> bool:
-    """Return whether every field of the ``spec`` that the manifest omits is removed."""
-    if manifest.is_complete or _uid_of(manifest):
-        return True
-    # Helm or a GitOps tool has written this policy, and would treat its whole manifest in the same way.
-    is_whole_policy = mapping_at(manifest.value, "spec").keys() >= POLICY_FIELDS
-    return is_whole_policy and not _last_applied(stored)
+def _title(key: Key) -> str:
+    _, kind, namespace, name = key
+    return f"{kind} {name}" if namespace == "default" else f"{kind} {namespace}/{name}"
 
 
-def _last_applied(stored: Json) -> Json:
-    text = text_at(mapping_at(stored, "metadata"), "annotations", _LAST_APPLIED)
-    with suppress(ValueError, RecursionError):
-        if isinstance(value := json.loads(text), dict):
-            meta = mapping_at(value, "metadata")
-            own = {key: meta[key] for key in ("labels", "annotations") if key in meta}
-            return {"metadata": own, "spec": value.get("spec")}
-    return {}
-
-
-def _without(stored: Json, earlier: Json, written: Json) -> Json:
-    """Return ``stored`` without the fields that an ``earlier`` manifest had, and that ``written`` lacks."""
-    result = dict(stored)
-    for key, part in earlier.items():
-        is_shared = key in written or key in {"labels", "annotations"}
-        if is_shared and isinstance(part, dict) and isinstance(stored.get(key), dict):
-            result[key] = _without(stored[key], part, mapping_at(written, key))
-        elif key not in written:
-            result.pop(key, None)
-    return result
-
-
-def _merged(stored: Json, patch: Json) -> Json:
-    """Return the result of a JSON merge patch, in which null removes a field and a list replaces a list."""
-    result = dict(stored)
-    for key, part in patch.items():
-        if part is None:
-            result.pop(key, None)
-        elif isinstance(part, dict):
-            result[key] = _merged(mapping_at(stored, key), part)
-        else:
-            result[key] = part
-    return result
-
-
-def _differences(old: Json, new: Json) -> Iterator[str]:
-    """Yield a phrase for each changed label or field of the ``spec``."""
-    yield from _changed_fields("spec", old.get("spec"), new.get("spec"))
-    labels = (mapping_at(mapping_at(each, "metadata"), "labels") for each in (old, new))
-    yield from _changed_fields("metadata.labels", *labels)
-
-
-def _changed_fields(path: str, old: object, new: object) -> Iterator[str]:
-    if isinstance(new, dict) and isinstance(old or {}, dict):
-        before = old if isinstance(old, dict) else {}
-        for key in dict.fromkeys((*new, *before)):
-            yield from _changed_fields(f"{path}.{key}", before.get(key), new.get(key))
-    elif new is None and old is not None:
-        yield f"{path} is removed"
-    elif isinstance(new, list) and new != old:
-        yield f"{path} is replaced"
-    elif new != old:
-        yield f"{path} becomes {format_value(new)}"
+def _describe_field(path: Path, value: object) -> str:
+    field = ".".join(path)
+    if value is None:
+        return f"{field} is removed"
+    return (
+        f"{field} is replaced"
+        if isinstance(value, list)
+        else f"{field} becomes {format_value(value)}"
+    )

@@ -17,13 +17,13 @@ from hooks.protocol.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.protocol.suggestions import format_value
 from hooks.rotation.model.durations import parse_karpenter_duration
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy
 from hooks.rotation.successor.requirements import labels_satisfy
 from noderotation.console import InputError
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document, text_at
+from noderotation.inputs.merging import PDB, PDB_LIMITS
 
-_PDB: Final = "PodDisruptionBudget"
-_PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")
 _DURATIONS: Final = ("expireAfter", "terminationGracePeriod")
 _MAX_PERCENTAGE: Final = 100
 _AUTOSCALER: Final = "HorizontalPodAutoscaler"
@@ -46,7 +46,7 @@ _LIMITS: Final[Mapping[str, Mapping[str, range | tuple[str, ...]]]] = {
     },
     "Deployment": _SCALED,
     "StatefulSet": _SCALED,
-    _PDB: {"apiVersion": ("policy/v1",)},
+    PDB: {"apiVersion": ("policy/v1",)},
     _AUTOSCALER: {"apiVersion": ("autoscaling/v2", "autoscaling/v1")},
 }
 """The values that the API server accepts in some fields, by kind and path."""
@@ -73,9 +73,13 @@ def _problems(value: Json) -> Iterator[str]:
         yield from (finding.message for finding in parse_nodepool_file(value).findings)
         if problem := drift_budgets_of(parse_disruption(value)).problem:
             yield problem
+        for budget in parse_disruption(value).budgets:
+            if not isinstance(budget, dict):
+                found = format_value(budget)
+                yield f'spec.disruption.budgets has the item {found}. Write one such as {{nodes: "10%"}}.'
     elif kind == names.POLICY_KIND and isinstance(policy := parse_policy(value), InvalidPolicy):
         yield from (finding.message for finding in policy.problems)
-    elif kind == _PDB:
+    elif kind == PDB:
         yield from _pdb_problems(mapping_at(value, "spec"))
 
 
@@ -108,10 +112,7 @@ def _values_at(value: object, path: Sequence[str]) -> Iterator[object]:
 def _forbidden_changes(old: Json, new: Json) -> Iterator[str]:
     for key in ("nodeClassRef", "requirements"):
         if key in _template_spec(old) and key not in _template_spec(new):
-            yield (
-                f"spec.template.spec.{key} is required, but kubectl apply would remove it. Write the"
-                " NodePool's whole manifest."
-            )
+            yield (f"spec.template.spec.{key} is required, but the manifest removes it.")
     for key in ("group", "kind"):
         before, after = (text_at(_template_spec(each), "nodeClassRef", key) for each in (old, new))
         if before and after and before != after:
@@ -128,10 +129,10 @@ def _forbidden_changes(old: Json, new: Json) -> Iterator[str]:
 
 
 def _pdb_problems(spec: Json) -> Iterator[str]:
-    if all(key in spec for key in _PDB_LIMITS):
-        found = " and ".join(f"spec.{key} is {format_value(spec[key])}" for key in _PDB_LIMITS)
+    if all(key in spec for key in PDB_LIMITS):
+        found = " and ".join(f"spec.{key} is {format_value(spec[key])}" for key in PDB_LIMITS)
         yield f"{found}, but only one may be set. Set the other one to null."
-    for key in _PDB_LIMITS:
+    for key in PDB_LIMITS:
         if key in spec and _pods_in(spec[key], 0) is None:
             found = format_value(spec[key])
             yield f'spec.{key} is {found}. Write a number of Pods, or a share such as "50%".'
@@ -150,7 +151,7 @@ def _pods_in(limit: object, expected: int) -> int | None:
 
 def with_new_status(old: Json, new: Json) -> Json:
     """Return the changed object with what its controller writes about the change."""
-    if old.get("kind") == _PDB and old.get("spec") != new.get("spec"):
+    if old.get("kind") == PDB and old.get("spec") != new.get("spec"):
         return {**new, "status": _pdb_status(old, mapping_at(new, "spec"))}
     return new
 
@@ -161,12 +162,59 @@ def _pdb_status(old: Json, spec: Json) -> Json | None:
     expected = status.get("expectedPods")
     healthy = status.get("currentHealthy")
     has_same_pods = spec.get("selector") == mapping_at(old, "spec").get("selector")
-    if not (has_same_pods and isinstance(expected, int) and isinstance(healthy, int)):
+    if not (has_same_pods and isinstance(expected, int) and expected and isinstance(healthy, int)):
         return None
+    return status | _counts(spec, expected, healthy)
+
+
+def first_pdb_status(spec: Json, pods: Sequence[Pod]) -> Json:
+    """Return the status that Kubernetes gives a PDB that selects these unfinished Pods."""
+    living = [pod for pod in pods if not pod.deleting]
+    healthy = sum(not pod.unready and pod.phase != "Pending" for pod in living)
+    # Other limits need the number of replicas, which neither a Job nor a Pod without an owner has.
+    if type(spec.get("minAvailable")) is not int:
+        has_scale = all(pod.controller_kind not in {"Job", "DaemonSet"} for pod in living)
+        living = [pod for pod in living if pod.controller_kind and has_scale]
+    return _counts(spec, len(living), healthy)
+
+
+def _counts(spec: Json, expected: int, healthy: int) -> Json:
+    if all(spec.get(key) is None for key in PDB_LIMITS):
+        expected = 0
     desired = _pods_in(spec.get("minAvailable"), expected) or 0
     if (unavailable := _pods_in(spec.get("maxUnavailable"), expected)) is not None:
         desired = max(expected - unavailable, 0)
-    return {**status, "desiredHealthy": desired, "disruptionsAllowed": max(healthy - desired, 0)}
+    return {
+        "expectedPods": expected,
+        "currentHealthy": healthy,
+        "desiredHealthy": desired,
+        "disruptionsAllowed": max(healthy - desired, 0) if expected else 0,
+    }
+
+
+def ends_consolidation_pause(old_pool: Json, new_pool: Json) -> bool:
+    """Return whether the change removes a disruption budget that is meant for consolidation."""
+    before, after = (parse_disruption(pool).budgets for pool in (old_pool, new_pool))
+    removed = [each for each in before if each not in after]
+    return "Underutilized" in _values_at(removed, ["reasons"])
+
+
+def may_end_drift(claim: Json, old_pool: Json, new_pool: Json) -> bool:
+    """Return whether the change may undo the one that has drifted the NodeClaim."""
+    reasons = list(_values_at(claim, ["status", "conditions", "reason"]))
+    if "RequirementsDrifted" in reasons:
+        return drifts(claim, new_pool, old_pool) and not drifts(claim, old_pool, new_pool)
+    if "NodePoolDrifted" not in reasons or _hashed_fields(old_pool) == _hashed_fields(new_pool):
+        return False
+    # Karpenter's hash cannot be computed here, but a NodeClaim has a copy of its template.
+    wanted = mapping_at(mapping_at(mapping_at(new_pool, "spec"), "template"), "metadata")
+    meta = mapping_at(claim, "metadata")
+    marks = {
+        kind: {key: mapping_at(meta, kind).get(key) for key in mapping_at(wanted, kind)}
+        for kind in ("labels", "annotations")
+    }
+    template = {"metadata": marks, "spec": mapping_at(claim, "spec") | {"resources": None}}
+    return _hashed_fields({"spec": {"template": template}}) == _hashed_fields(new_pool)
 
 
 def unblocks_drift(old_pool: Json, new_pool: Json) -> bool:

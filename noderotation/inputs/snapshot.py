@@ -31,14 +31,15 @@ from noderotation.console import InputError
 from noderotation.inputs.check_inputs import inputs_of
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
 from noderotation.inputs.drain_objects import DrainObjects
+from noderotation.inputs.reactions import first_pdb_status
 
 
-def _with_status(budget: Budget, pods: PodIndex) -> Budget:
-    """Return a PodDisruptionBudget from a manifest, with the status that it has if its Pods are healthy."""
-    count = 0 if budget.selector is None else len(pods.active(budget.namespace, budget.selector))
-    never_allows = budget.never_allows or budget.min_available_of(count) >= count > 0
-    allowed = 0 if never_allows else 1
-    return replace(budget, expected=count, allowed=allowed, never_allows=never_allows, stale=False)
+def _with_status(budget: Budget, manifest: Json, pods: PodIndex) -> Budget:
+    """Return a PodDisruptionBudget that has no status yet, with the status that its Pods give it."""
+    own = () if budget.selector is None else pods.active(budget.namespace, budget.selector)
+    status = first_pdb_status(mapping_at(manifest, "spec"), own)
+    status["observedGeneration"] = mapping_at(manifest, "metadata").get("generation") or 1
+    return parse_pdb(manifest | {"status": status})
 
 
 AUTOSCALER: Final = "HorizontalPodAutoscaler"
@@ -125,7 +126,8 @@ class SnapshotBuilder:
             self._by_kind[f"{kind} limit"][key] = limit
         if kind == "PodDisruptionBudget":
             # `kubectl create --dry-run` writes a status of zeros.
-            self._by_kind["has status"][key] = any(mapping_at(value, "status").values())
+            has_status = any(mapping_at(value, "status").values())
+            self._by_kind["without status"][key] = None if has_status else value
         if type_key in _CONTROLLER_TYPES and (controller := _controller_of(kind, document)):
             self._by_kind[kind][key] = controller
         elif type_key in _PARSERS:
@@ -225,7 +227,9 @@ def _build_fleet(
         ]
     index = PodIndex({node: tuple(pods_by_node[node]) for node in sorted(pods_by_node)})
     budgets = (
-        budget if by_kind["has status"][key] else _with_status(budget, index)
+        _with_status(budget, manifest, index)
+        if (manifest := by_kind["without status"][key])
+        else budget
         for key, budget in by_kind["PodDisruptionBudget"].items()
     )
     return Fleet(

@@ -145,6 +145,13 @@ def _overlap(side: Side) -> str:
     return "while old and new nodes overlap"
 
 
+def format_measure(member: str, value: int | timedelta) -> str:
+    """Return the value of the measure that has this JSON member, as text."""
+    if member == "extraNodeSeconds" and isinstance(value, timedelta):
+        return _hours(value)
+    return _amount(value)
+
+
 def _rounded(time: timedelta) -> timedelta:
     hours = time / timedelta(hours=1)
     return timedelta(hours=round(hours, 1 if hours >= 1 else 2))

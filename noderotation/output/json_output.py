@@ -20,6 +20,7 @@ from forecast.report import Report
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, failed_nodes, move_first, words
+from noderotation.output.answers.parts import next_image_hint
 from noderotation.output.comparison import comparison_fields
 from noderotation.output.failed_nodes import failed_fields
 from noderotation.output.harms import harms_of
@@ -92,7 +93,11 @@ def plan_json(report: Report) -> JsonObject:
             for pool in plan.pools
             for remedy in pool.remedies
         ],
-        "notes": [*([] if report.has_policy else [_NO_POLICY]), *map(str, report.notes)],
+        "notes": [
+            *([] if report.has_policy else [_NO_POLICY]),
+            *map(str, report.notes),
+            *filter(None, [next_image_hint(report)]),
+        ],
         **comparison_fields(report),
     }
 

@@ -31,7 +31,7 @@ from noderotation.output.rollout_problems import (
 )
 
 CANNOT_TELL: Final = 3
-"""The exit status of an answer that is good only if a failed rotation succeeds in a retry."""
+"""The exit status of an answer that depends on what the forecast cannot know, such as a retry."""
 _NEED_NO_OBSTACLE: Final = ABOUT_PODS | {Reason.OPTED_OUT}
 """The causes that have nothing to do with the obstacles of the whole NodePool."""
 _REPEAT_AN_OBSTACLE: Final = frozenset(
@@ -82,7 +82,7 @@ def exit_status(estimate: RequestEstimate) -> int:
     """Return the exit status of a command that previews the request."""
     if estimate.late:
         return 1
-    return CANNOT_TELL if estimate.failed else 0
+    return CANNOT_TELL if estimate.failed or estimate.late_with_endless_jobs else 0
 
 
 def warning_lines(request: Request) -> list[str]:
@@ -162,6 +162,14 @@ def karpenter_sentence(done: Sequence[Outcome]) -> str:
     return f"Of these, Karpenter itself {' and '.join(parts)}." if parts else ""
 
 
+def first_sentence(answer: Answer) -> str:
+    """Return whether the deadline is met or, without one, when the nodes will be gone."""
+    outcomes = answer.estimate.outcomes
+    if answer.estimate.by and outcomes:
+        return _verdict(answer)
+    return finish_sentence(unblocked(outcomes), len(outcomes), answer.zone) or "No node is rotated."
+
+
 def _verdict(answer: Answer) -> str:
     estimate = answer.estimate
     total, when = len(estimate.outcomes), local(estimate.by, answer.zone)
@@ -172,6 +180,13 @@ def _verdict(answer: Answer) -> str:
     if estimate.failed:
         promise = failed_nodes.conditional(claim, estimate.failed)
         return f"Cannot tell: {failed_nodes.headline(estimate.failed)} {promise}."
+    if at_risk := estimate.late_with_endless_jobs:
+        end = last_end(at_risk)
+        until = "" if end is None else f" until about {local(end, answer.zone)}"
+        return (
+            f"Cannot tell: {claim} only if the awaited Pods finish. Otherwise"
+            f" {counted(len(at_risk), 'node')} will stay{until}."
+        )
     if answer.request.warnings:
         return causes.as_sentence(f"{claim}, but the image will probably stay in use")
     return f"Judging by the incomplete input, {claim}." if answer.is_partial else f"Yes: {claim}."

@@ -37,6 +37,8 @@ def as_json(answer: Answer) -> dict[str, object]:
         "changes": estimate.changes,
         "lateWithChanges": sorted(estimate.still_late),
     }
+    if deadline and estimate.late_with_endless_jobs:
+        deadline["lateUnlessJobsFinish"] = [e.claim.name for e in estimate.late_with_endless_jobs]
     urgent = {"nowUntil": request.now_until, "commands": answer.commands}
     return {
         **failed_nodes.failed_fields(estimate.failed),

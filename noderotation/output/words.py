@@ -12,7 +12,6 @@ from forecast.check_report import Row
 from forecast.model import causes
 from forecast.model.active_rotations import ActiveRotation
 from forecast.model.fleet import Fleet
-from forecast.model.other_pools import STRANDED_ADVICE
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
@@ -33,7 +32,7 @@ from hooks.rotation.policy.schedule import (
     max_pre_pull_time,
 )
 from hooks.rotation.policy.template_advice import with_template_warning
-from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
+from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, STRANDED_ADVICE, is_retired
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
 from hooks.rotation.state.halt import name_workloads

@@ -21,17 +21,20 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.report import Report
 from forecast.wording import counted, local, roughly
 from noderotation.output import failed_nodes, words
-from noderotation.output.answers.parts import drift_headline
+from noderotation.output.answers.parts import drift_headline, next_image_hint
 from noderotation.output.comparison import measure_rows
 from noderotation.output.harms import harms_of
-from noderotation.output.layout import printable
+from noderotation.output.layout import Screen, printable
+from noderotation.output.what_if import Summary
 from noderotation.page import overview
 from noderotation.page.findings import first_few, group_by_cause
 from noderotation.page.fleet_chart import FleetChart
+from noderotation.page.levels import GOOD, WARNING
 from noderotation.page.timeline import Timeline
 
 MAX_FUTURE_NODE_ROWS: Final = 500
 """The maximum number of table rows for future nodes. Every node that already exists always gets a row."""
+_PICTURE_COLUMNS: Final = 150
 _TEMPLATES: Final = Environment(
     loader=PackageLoader("noderotation.page"),
     autoescape=True,
@@ -52,7 +55,7 @@ _TEMPLATES.globals.update(
 )
 
 
-def render_html(report: Report, *, live: bool = False) -> str:
+def render_html(report: Report, what_if: Summary | None = None, *, live: bool = False) -> str:
     """Return the forecast report as one self-contained HTML document.
 
     If ``live`` is true, the page's script polls the server of ``noderotation page`` for updates.
@@ -60,6 +63,11 @@ def render_html(report: Report, *, live: bool = False) -> str:
     plan, script = report.plan, _TEMPLATES.get_template("page.js").render()
     pools = overview.pool_rows(report)
     level, verdict = overview.verdict(report, pools)
+    if what_if is not None:
+        verdict = what_if.headline
+        if level == GOOD and (what_if.doubts or what_if.is_worse):
+            level = WARNING
+    drift = drift_headline(report), drift_outlook.advice(report.drift), next_image_hint(report)
     page = _TEMPLATES.get_template("page.html").render(
         report=report,
         plan=plan,
@@ -72,7 +80,8 @@ def render_html(report: Report, *, live: bool = False) -> str:
         windows=overview.coming_windows(pools),
         measures=measure_rows(report.comparison),
         worst=next(harms_of(report), None),
-        drift=f"{drift_headline(report)} {drift_outlook.advice(report.drift)}".strip(),
+        drift=" ".join(filter(None, drift)),
+        what_if=what_if,
         baseline=drift_outlook.baseline_caveat(report.drift),
         groups=group_by_cause(report, pools),
         id_of=_id_of,
@@ -85,9 +94,11 @@ def render_html(report: Report, *, live: bool = False) -> str:
     return page.encode(errors="replace").decode()
 
 
-def render_svg(plan: Plan) -> str:
+def render_svg(plan: Plan, what_if: Summary | None = None) -> str:
     """Return an SVG image with a timeline for each existing node. Future nodes are not drawn."""
-    return _TEMPLATES.get_template("picture.svg").render(plan=plan)
+    sentences = [] if what_if is None else what_if.sentences()
+    preface = [line for text in sentences for line in Screen(_PICTURE_COLUMNS).wrap(text)]
+    return _TEMPLATES.get_template("picture.svg").render(plan=plan, preface=preface)
 
 
 def _row_ids(pools: Sequence[overview.PoolRow]) -> dict[SimulatedNode, str]:

@@ -178,6 +178,7 @@ def test_a_new_pdb_that_needs_all_pods_blocks_the_drain() -> None:
         (edit(pool(), disruption={"budgets": [{"nodes": "few"}]}), "budgets[0]", '"few"'),
         (template(nodeClassRef=None), "spec.template.spec.nodeClassRef", "is required"),
         (edit(pool(), disruption={"budgets": [{"reasons": ["Drift"]}]}), "reasons", "'Drift'"),
+        (edit(pool(), disruption={"budgets": ["20%"]}), "budgets", "'20%'"),
         (edit(pool(), weight=500), "spec.weight", "500"),
         (template(nodeClassRef={"kind": "NodeClass"}), "nodeClassRef.kind", "'NodeClass'"),
         (budget("web") | {"apiVersion": "policy/v1beta1"}, "apiVersion", "'policy/v1beta1'"),

@@ -81,7 +81,7 @@ def test_the_forms_of_a_deadline(flags: str, meant: str) -> None:
     ],
 )
 def test_bad_input(flags: str, says: str) -> None:
-    done = run(f"plan {flags}", policy(), POOL, imaged("a"))
+    done = run(f"plan {flags}", policy(), POOL, imaged("a", drift=""))
     assert (done.exit_code, says in done.stderr) == (2, True)
 
 

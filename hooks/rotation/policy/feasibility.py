@@ -21,7 +21,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.schedule import Schedule, duration_or_none, max_rotation_time
-from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, is_retired
+from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, STRANDED_ADVICE, is_retired
 
 AUTO_MODE_MAX_LIFETIME: Final = timedelta(days=21)
 """The maximum lifetime of a node in EKS Auto Mode, including the time to drain the node."""
@@ -157,7 +157,7 @@ def warnings_of_policy(policy: Policy) -> Iterator[Finding]:
 
 
 def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> Iterator[Finding]:
-    """Yield warnings about the NodePool's ``terminationGracePeriod``, ``expireAfter`` and ``limits``.
+    """Yield warnings about the NodePool's ``terminationGracePeriod`` and ``expireAfter``.
 
     None of these warnings depends on the maintenance windows.
     """
@@ -186,21 +186,30 @@ def warnings_of_pool(policy: Policy, pool: Pool, claims: tuple[Claim, ...]) -> I
             f"EKS Auto Mode limits the lifetime of a node to 21d, but {excess}. Lower expireAfter "
             "or terminationGracePeriod.",
         )
-    # Another NodePool may have room. If none has, the start check reports the limits.
-    if policy.successor_pools is not None:
+
+
+def warnings_of_limits(policy: Policy, pool: Pool, *, room_elsewhere: bool) -> Iterator[Finding]:
+    """Yield a warning if the NodePool's ``limits`` allow no successor, and no other NodePool provides one."""
+    has_choice = policy.successor_pools is not None
+    if has_choice and room_elsewhere:
         return
     exhausted = sorted(_exhausted_limits(pool))
-    if is_retired(pool):
-        yield warning(
-            Code.NO_HEADROOM,
-            f"The NodePool has a limit of 0, so it can get no successor. {RETIRED_ADVICE}",
-        )
+    if is_retired(pool) and has_choice:
+        message = STRANDED_ADVICE
+    elif is_retired(pool):
+        message = f"The NodePool has a limit of 0, so it can get no successor. {RETIRED_ADVICE}"
     elif exhausted and not policy.recreate:
-        yield warning(
-            Code.NO_HEADROOM,
+        message = (
             f"The NodePool has reached its limit for {', '.join(exhausted)}, so Karpenter cannot "
-            "provision a successor. Raise spec.limits in the NodePool.",
+            "provision a successor. Raise spec.limits in the NodePool."
         )
+    else:
+        return
+    if has_choice:
+        message = (
+            f"No other NodePool in surge.successorNodePools can provide a successor. {message}"
+        )
+    yield warning(Code.NO_HEADROOM, message)
 
 
 def warnings_of_age(policy: Policy, schedule: Schedule) -> Iterator[Finding]:

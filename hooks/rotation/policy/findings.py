@@ -22,6 +22,7 @@ from hooks.rotation.policy.feasibility import (
     fatal_findings_of_pool,
     low_age_threshold_warning,
     warnings_of_age,
+    warnings_of_limits,
     warnings_of_policy,
     warnings_of_pool,
 )
@@ -38,10 +39,13 @@ def findings(
     claims: tuple[Claim, ...],
     now: datetime,
     backlog: Callable[[], Backlog] | None = None,
+    *,
+    room_elsewhere: bool = True,
 ) -> tuple[Finding, ...]:
     """Return all problems with the settings of a NodePool and its RotationPolicy, sorted by problem code.
 
-    ``backlog`` returns the backlog of ``claims``, if the caller needs it too.
+    ``backlog`` returns the backlog of ``claims``, if the caller needs it too. ``room_elsewhere`` is
+    whether a NodePool in ``surge.successorNodePools`` has room. A sync leaves that to the start checks.
     """
     # Each code appears at most once. Warnings about individual NodeClaims that expire too early come from
     # short_lead() instead.
@@ -50,6 +54,7 @@ def findings(
     schedule = timetable.schedule
     fatal = fatal_findings(policy, pool, schedule)
     result = [*fatal, *warnings_of_policy(policy), *warnings_of_pool(policy, pool, claims)]
+    result += warnings_of_limits(policy, pool, room_elsewhere=room_elsewhere)
     # After a fatal problem, omit the warnings that would follow from the problem and hide the cause.
     if not fatal:
         result += warnings_of_age(policy, schedule)

@@ -17,6 +17,10 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.successor.nodepool_limits import exceeded_limits
 from hooks.rotation.successor.requirements import is_determined_by
 
+STRANDED_ADVICE: Final = (
+    "The NodePool has a limit of 0. Make sure that surge.successorNodePools selects another NodePool"
+    " that has room, is neither halted nor frozen, and suits the Pods' node selectors and tolerations."
+)
 RETIRED_ADVICE: Final = (
     "If you are retiring this NodePool, select the NodePools that take over its Pods in the policy's "
     "surge.successorNodePools. `noderotation suggest` prints that."

@@ -166,6 +166,27 @@ def planned(report: Report, pool: str | None, *, complete: bool) -> Iterator[Blo
         )
 
 
+def after_change(report: Report, pool: str | None) -> Iterator[Block]:
+    """Yield the summary that follows a comparison of before and after, without a second comparison."""
+    if report.plan.pools:
+        yield _workloads_first(report, _planned_headline(report, pool))
+    else:
+        yield _workloads_first(
+            report, alone_headline(report, f" of NodePool {pool}" if pool else "")
+        )
+    yield Items("finding", list(_exclusions(report)), wanted=4, is_urgent=True)
+    harms = harms_of(report)
+    # The comparison has the first claim to the screen, so none of these rows is required.
+    if worst := next(harms, None):
+        rows = [f"Worst finding ({worst.code}): {worst.message}", *filter(None, [worst.advice])]
+        rows += (f"Also ({harm.code}): {harm.message}" for harm in harms)
+        yield Items("finding", rows, wanted=2, is_urgent=True)
+    if drift := parts.drift_headline(report):
+        yield Items("finding", [drift], is_urgent=True)
+    yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
+    yield from _remarks(report, complete=False)
+
+
 def _planned_headline(report: Report, pool: str | None) -> str:
     side, names = report.comparison.expected, {each.pool.name for each in report.plan.pools}
     others = [measures.expired for name, measures in side.pools.items() if name not in names]

@@ -81,6 +81,10 @@ def downtime_headline(report: Report) -> str:
         return ""
     count = comparison.expected.total.workloads_down
     text = f"{counted(count, 'workload') if count else 'No workload'} will go down {period(report)}"
+    moved = (comparison.replicas[workload] for workload in comparison.expected.moves)
+    stranded = {risk.pod.key for risk in report.risks if risk.code == Reason.NO_SUCCESSOR_POSSIBLE}
+    if not count and (lost := sum(all(r.pod.key in stranded for r in own) for own in moved)):
+        return f"{counted(lost, 'workload')} can get no new node, and will go down with the present nodes."
     if not count:
         if any(node.last.has_outage for node in report.plan.failed):
             text = f"No further workload will go down {period(report)}"
@@ -98,7 +102,28 @@ def drift_headline(report: Report) -> str:
     affected = (claim for node in report.plan.failed for claim in node.affected)
     if text and any(claim.drifted for claim in affected):
         return f"{text} That assumes that no attempt fails again."
+    lives = (life for each in report.drift for life in each.lives)
+    if report.plan.assumed.job_time is None and any(life.counts_on_job for life in lives):
+        return f"{text} That assumes that their Jobs finish. If not, see --job-time 1000d."
     return text
+
+
+def next_image_hint(report: Report) -> str:
+    """Return a pointer to ``--new-image`` if the plan is calm only because a NodePool has no drift, or ""."""
+    idle = [
+        each.pool.name
+        for each in report.drift
+        if each.claims
+        and not each.drifted
+        and not report.comparison.expected.pools[each.pool.name].drained
+        if each.pool.expire_after is None and (each.policy is None or each.policy.max_age is None)
+    ]
+    if not idle:
+        return ""
+    return (
+        f"The nodes of NodePool {format_name_list(idle, 2)} never expire, but the next machine image"
+        " makes them Drifted. To see what happens then, add --new-image."
+    )
 
 
 def fatal_findings(report: Report) -> Items:

@@ -6,7 +6,7 @@ from forecast.report import Report
 from forecast.selection import Selection
 from noderotation.console import to_json
 from noderotation.output import failed_nodes
-from noderotation.output.answers import namespace, node, overview, window, workload
+from noderotation.output.answers import namespace, node, overview, parts, window, workload
 from noderotation.output.json_output import plan_json
 from noderotation.output.layout import (
     GAP,
@@ -18,24 +18,40 @@ from noderotation.output.layout import (
     screen_lines,
 )
 from noderotation.output.markdown import markdown_text
+from noderotation.output.what_if import Summary, what_if_fields, without_change_notes
 
 
 def render_answer(
-    whole: Report, report: Report, selection: Selection, output: str, *, complete: bool
+    whole: Report,
+    report: Report,
+    selection: Selection,
+    output: str,
+    *,
+    complete: bool,
+    what_if: Summary | None = None,
 ) -> str:
     """Return the answer about ``report``, which is the selected part of ``whole``.
 
     Unless ``complete`` is true, lists are cut so that text and Markdown fit on one screen.
     """
-    blocks = _blocks(whole, report, selection, complete=complete)
+    blocks = _blocks(whole, report, selection, complete=complete, is_what_if=what_if is not None)
+    if hint := parts.next_image_hint(report):
+        blocks.insert(1, hint)
     failed = report.plan.failed
     zone = report.zone_of(failed[0].life.claim.pool if failed else "")
     opening = failed_nodes.opening_blocks(failed, zone, complete=complete)
     if output == "json":
         answer = f"{opening[0]} {blocks[0]}" if opening else blocks[0]
         fields = {"answer": answer, "selection": _selection_fields(report, selection)}
-        return to_json(fields | plan_json(report))
-    if opening:
+        if what_if is not None and what_if.doubts:
+            fields["answer"] = what_if.headline
+        return to_json(what_if_fields(what_if) | fields | plan_json(report))
+    if what_if is not None:
+        # The comparison takes the place of the table of failed nodes.
+        blocks = what_if.around(
+            [blocks[0], *(opening if complete else opening[:1]), *blocks[1:]], complete=complete
+        )
+    elif opening:
         blocks = [*opening, GAP, *blocks]
     screen = SCREEN if output == "markdown" else Screen(unlimited=complete)
     blocks = blocks if complete else fit_to_screen(blocks, screen)
@@ -46,7 +62,16 @@ def render_answer(
     return "\n".join(lines if complete or len(lines) <= SCREEN_HEIGHT else filter(None, lines))
 
 
-def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bool) -> list[Block]:
+def first_paragraph(whole: Report, report: Report, selection: Selection) -> str:
+    """Return the paragraph that sums up the answer."""
+    return str(_blocks(whole, report, selection, complete=False)[0])
+
+
+def _blocks(
+    whole: Report, report: Report, selection: Selection, *, complete: bool, is_what_if: bool = False
+) -> list[Block]:
+    if is_what_if:
+        report = without_change_notes(report)
     if selection.workload is not None:
         return list(workload.one_workload(report, selection, selection.workload, complete=complete))
     if selection.claim is not None:
@@ -55,6 +80,8 @@ def _blocks(whole: Report, report: Report, selection: Selection, *, complete: bo
         return list(window.next_window(whole, report, selection, complete=complete))
     if selection.namespace is not None:
         return list(namespace.one_namespace(report, selection.namespace))
+    if is_what_if and not complete:
+        return list(overview.after_change(report, selection.pool))
     summary = overview.planned if report.plan.pools else overview.karpenter_alone
     return list(summary(report, selection.pool, complete=complete))
 

@@ -8,7 +8,6 @@ from datetime import datetime
 from forecast import drift_outlook
 from forecast.model.comparison import Side, downtime_of
 from forecast.model.draining import describe_drains
-from forecast.model.evictions import POD_START
 from forecast.model.moves import PodMove, most_pods_away
 from forecast.model.pod_risks import EXPLANATIONS, JOB_INTERRUPTED, is_let_finish
 from forecast.model.replicas import Replica
@@ -77,7 +76,7 @@ def one_workload(
         yield Items("suggestion", [f"What to do: {EXPLANATIONS[code][1]}" for code in codes])
         future = any(move.drain.life.generation for move in comparison.expected.moves[workload])
         yield (
-            f"A new Pod is assumed to be Ready {roughly(POD_START)} after it has a node."
+            f"A new Pod is assumed to be Ready {roughly(replicas[0].start_time)} after it has a node."
             + (" NAME+1 is the replacement of NAME." if future else "")
         )
         yield hours_sentence(comparison)
@@ -157,7 +156,8 @@ def _fate(report: Report, side: Side, workload: Workload, scope: str) -> str:
     if not outages:
         return _availability(report, workload, ready - most_pods_away(moves), scope) + count
     first = parts.when(report, outages[0].start, outages[0].pool)
-    if outages[0].end is None:
+    if outages[-1].end is None:
+        first = parts.when(report, outages[-1].start, outages[-1].pool)
         if lost := next((replica for replica in replicas if replica.stranded), None):
             return f"goes down on {first}, and does not come back. Pod {lost.pod.name} {lost.stranded}."
         return f"is deleted on {first}, and nothing creates the Pod again."
@@ -179,6 +179,8 @@ def _availability(report: Report, workload: Workload, fewest: int, scope: str) -
             return f"{drop}, and blocks the drain."
         if workload.kind not in {"Deployment", "ReplicaSet"} and 2 * fewest <= len(replicas):
             return f"{drop}, and is then down if it needs a quorum."
+    if lost := next((replica for replica in replicas if replica.stranded), None):
+        return f"depends on its present nodes. Pod {lost.pod.name} {lost.stranded}."
     return f"stays available {scope}."
 
 

@@ -553,6 +553,18 @@ def test_limits_without_room(limit: dict[str, int], used: dict[str, int], *, is_
 
 
 @pytest.mark.parametrize(
+    ("cpus", "advice"), [(0, "selects another NodePool"), (8, "Raise spec.limits")]
+)
+def test_limits_matter_only_if_no_other_nodepool_has_room(cpus: int, advice: str) -> None:
+    full = replace(POOL, limits={"cpu": Fraction(cpus)}, used={"cpu": Fraction(8)})
+    timetable = Timetable(replace(WORKED, successor_pools=Selector()), full, NOW)
+    assert findings(timetable, (), NOW) == ()
+    (finding,) = findings(timetable, (), NOW, room_elsewhere=False)
+    assert finding.message.startswith("No other NodePool")
+    assert advice in finding.message
+
+
+@pytest.mark.parametrize(
     ("chances", "days", "advice"),
     [
         (1, 7, "Raise expireAfter to 193h17m or more, or add windows."),

@@ -1,0 +1,167 @@
+"""Forecast a cluster before and after the user's manifests, under the same assumptions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from math import ceil
+from typing import Final, NamedTuple
+
+from forecast.check_report import Row
+from forecast.model.event_queue import ProgressCallback
+from forecast.model.fleet import Fleet
+from forecast.model.provisioning import why_stranded
+from forecast.model.simulated_node import Assumptions
+from forecast.pool_doubts import displaced_pods, doubts_about_pools
+from forecast.report import Report, build_report
+from forecast.selection import Question, SelectionError, narrow, nothing_of, select
+from forecast.snapshot import Snapshot
+from forecast.wording import counted
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.records import Workload
+from hooks.rotation.policy.governance import resolve_governance
+
+_DAYS_TO_CATCH_UP: Final = 7
+
+
+class StrandedPod(NamedTuple):
+    """A Pod for which no NodePool can provision a node after the change, although one could before."""
+
+    workload: Workload
+    pod: Pod
+    claim: Claim
+    why: str
+    """A phrase that follows the Pod's name."""
+
+
+@dataclass(frozen=True, slots=True)
+class WhatIf:
+    """The forecasts before and after a change."""
+
+    before: Report
+    after: Report
+    changes: Sequence[str]
+    doubts: Sequence[str]
+    """Why the forecast cannot tell what the change does. Empty if it can."""
+    stranded: Sequence[StrandedPod]
+    caveats: Sequence[str]
+    """What the change does, or needs, that no measure shows."""
+
+    @property
+    def new_findings(self) -> list[Row]:
+        """The problems with settings that the change causes, in the NodePools that had a policy before."""
+        known = {(row.finding.code, row.pool) for row in self.before.findings}
+        return [
+            row
+            for row in self.after.findings
+            if (row.finding.code, row.pool) not in known and self.before.policy_of(row.pool or "")
+        ]
+
+    def narrowed(self, question: Question) -> WhatIf:
+        """Return the part of both forecasts that the user asks about."""
+        if question == Question():
+            return self
+        selection = select(self.after, question)
+        try:
+            before = narrow(self.before, select(self.before, question))
+        except SelectionError:
+            before = nothing_of(self.before)
+        stranded = [
+            each
+            for each in self.stranded
+            if selection.includes(*each.workload.identity)
+            and selection.pool in {None, each.claim.pool}
+            and (selection.claim is None or selection.claim.name == each.claim.name)
+        ]
+        return replace(self, before=before, after=narrow(self.after, selection), stranded=stranded)
+
+
+def build_reports(
+    cluster: Snapshot, now: datetime, assumed: Assumptions, progress: ProgressCallback | None = None
+) -> tuple[Report, WhatIf | None]:
+    """Return the cluster's forecast and, if manifests have changed the cluster, the comparison."""
+    proposal = cluster.proposal
+    if proposal is None:
+        return build_report(cluster, now, assumed, progress), None
+    # A window in another time zone does not move the working hours.
+    zone = assumed.working_zone or _first_zone(proposal.before.fleet) or _first_zone(cluster.fleet)
+    assumed = replace(assumed, working_zone=zone)
+    before = build_report(proposal.before, now, assumed, progress)
+    after = build_report(cluster, now, assumed, progress)
+    doubts = list(proposal.doubts)
+    stranded = []
+    if before.fleet.node_pools != after.fleet.node_pools or proposal.drifted:
+        stranded = list(_newly_stranded(before.fleet, after))
+        doubts += doubts_about_pools(
+            before, after, proposal.drifted, [each.pod for each in stranded]
+        )
+    if before.alone.until != after.alone.until:
+        doubts.append("Too many nodes expire to compare the whole period. Use a shorter --for.")
+    doubts += _budget_doubts(before.fleet, after.fleet)
+    doubts += _period_doubts(before, after)
+    caveats = list(dict.fromkeys(_caveats(before, after)))
+    return after, WhatIf(before, after, proposal.changes, doubts, stranded, caveats)
+
+
+def _period_doubts(before: Report, after: Report) -> Iterator[str]:
+    old, new = (
+        {
+            (each.pool.name, period.start, period.end)
+            for each in side.plan.pools
+            if each.policy
+            for period in each.policy.exclusions
+        }
+        for side in (before, after)
+    )
+    last_end = max((end for _, _, end in new - old), default=after.plan.now)
+    if last_end > after.plan.until:
+        days = ceil((last_end - after.plan.now) / timedelta(days=1))
+        yield f"The plan ends before a new exclusion does. Add --for {days + _DAYS_TO_CATCH_UP}d."
+
+
+def _caveats(before: Report, after: Report) -> Iterator[str]:
+    if displaced := list(displaced_pods(before.fleet, after.fleet)):
+        pools = sorted({name for _, _, others in displaced for name in others})
+        yield (
+            f"{counted(len(displaced), 'Pod')} can get a new node only in another NodePool"
+            f" ({format_name_list(pools, 3)}). The forecast gives those nodes the settings of the old one."
+        )
+    for each in after.plan.pools:
+        old = before.policy_of(each.pool.name)
+        new = each.policy
+        if old is None or new is None:
+            continue
+        if new.move_first and not old.move_first:
+            yield "MoveFirst needs the Helm value moveFirst.enabled, which the forecast takes as given."
+        if (old.safety, old.strategy, old.drift_soak) != (new.safety, new.strategy, new.drift_soak):
+            yield "Every new node works in the forecast, so it does not show what a safeguard is worth."
+
+
+def _first_zone(fleet: Fleet) -> str | None:
+    policies = (resolve_governance(fleet.policies, pool.labels).policy for pool in fleet.pools())
+    return next((window.timezone for each in policies if each for window in each.windows), None)
+
+
+def _newly_stranded(before: Fleet, after: Report) -> Iterator[StrandedPod]:
+    for workload, replicas in after.comparison.replicas.items():
+        for pod, claim, *_ in replicas:
+            if claim is None or not pod.controller_kind:
+                continue
+            why = why_stranded(after.fleet, claim, pod)
+            if why and not why_stranded(before, claim, pod):
+                yield StrandedPod(workload, pod, claim, why)
+
+
+def _budget_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
+    known = {each.key for each in before.disruption_budgets}
+    for each in after.disruption_budgets:
+        if each.key in known or not each.namespace or each.selector is None:
+            continue
+        if not after.pods_in(each.namespace, each.selector):
+            yield (
+                f"PodDisruptionBudget {each.key} selects no Pod of the input, and the forecast adds no"
+                " Pods. Check its namespace and its selector."
+            )

@@ -1,0 +1,259 @@
+"""Merge a manifest into a stored object, as the tool that deploys the object would.
+
+The tools differ in what they do with a field that the manifest omits. A manifest that lacks a required
+field is a patch, and omits nothing on purpose.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Final, NamedTuple, TypeAlias
+
+from forecast.ownership import RELEASE_NAME, manager_of
+from hooks import names
+from hooks.protocol.karpenter import defaults_of
+from hooks.protocol.policy import parse_policy
+from noderotation.inputs.documents import Document, Json, mapping_at, text_at
+
+Path: TypeAlias = tuple[str, ...]
+
+PDB: Final = "PodDisruptionBudget"
+PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")
+LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+TEMPLATE_SPEC: Final = ("spec", "template", "spec")
+_REQUIRED: Final[Mapping[str, tuple[Path, ...]]] = {
+    names.NODEPOOL_KIND: ((*TEMPLATE_SPEC, "nodeClassRef"), (*TEMPLATE_SPEC, "requirements")),
+    names.POLICY_KIND: (("spec", "nodePoolSelector"), ("spec", "maintenanceWindows")),
+    PDB: (("spec", "selector"),),
+    "Deployment": (("spec", "selector"),),
+    "StatefulSet": (("spec", "selector"),),
+    "DaemonSet": (("spec", "selector"),),
+    "HorizontalPodAutoscaler": (("spec", "scaleTargetRef"),),
+    "Node": (("spec", "providerID"),),
+    "Pod": (("spec", "containers"),),
+    names.NODECLAIM_KIND: (("spec", "nodeClassRef"),),
+}
+"""The fields by which a whole manifest differs from a patch."""
+_OWN_RECORDS: Final = ("kustomize.toolkit.fluxcd.io/name", RELEASE_NAME)
+"""The labels and annotations of the tools that never consult kubectl's record of the last manifest."""
+_TOOL_LABELS: Final = (
+    "app.kubernetes.io/managed-by",
+    "app.kubernetes.io/instance",
+    "argocd.argoproj.io/",
+    "helm.toolkit.fluxcd.io/",
+    "kustomize.toolkit.fluxcd.io/",
+)
+"""The prefixes of the labels that a tool adds to each manifest."""
+_FLUX_MANAGER: Final = "kustomize-controller"
+
+
+class Merged(NamedTuple):
+    """An object after its manifest."""
+
+    value: Json
+    assumed_owner: str = ""
+    """The tool that is assumed to have set, and so to remove, all fields that the manifest omits."""
+    undecided: tuple[Path, ...] = ()
+    """The omitted fields that are kept, although nothing shows whether they would be."""
+
+
+def merge(stored: Json, manifest: Document) -> Merged:
+    """Return the object as the API server stores it after the manifest has been applied."""
+    written = manifest.value
+    if manifest.chart_values is not None:
+        return Merged(_replaced(stored, written, [("spec",)]))
+    if text_at(written, "metadata", "uid"):
+        copied: list[Path] = [("spec",), ("metadata", "labels"), ("metadata", "annotations")]
+        return Merged(_replaced(stored, written, copied))
+    written = {key: part for key, part in written.items() if key != "status"}
+    if is_whole(written):
+        return _merge_whole(_without_other_limit(stored, written), written)
+    if _owner_of(stored) or last_applied(stored):
+        stored = _without_other_limit(stored, written)
+    return Merged(_patched(stored, written))
+
+
+def is_whole(manifest: Json) -> bool:
+    """Return whether the manifest has the fields without which no such object can be created."""
+    required = _REQUIRED.get(str(manifest.get("kind")), ())
+    return all(value_at(manifest, path) is not None for path in required)
+
+
+def _merge_whole(stored: Json, written: Json) -> Merged:
+    if (deployed := _deployed_fields(stored)) is not None:
+        return Merged(_replaced(stored, written, deployed))
+    earlier = last_applied(stored)
+    if earlier and _marks_of(stored).keys().isdisjoint(_OWN_RECORDS):
+        return Merged(_patched(_without(stored, earlier, written), written))
+    owner = _owner_of(stored)
+    labels = mapping_at(mapping_at(stored, "metadata"), "labels") if owner else {}
+    own_labels = (("metadata", "labels", key) for key in labels if not key.startswith(_TOOL_LABELS))
+    replaced = _replaced(stored, written, [("spec",), *own_labels])
+    kept = _patched(stored, written)
+    omitted = tuple(path for path, _ in differences(kept, replaced))
+    is_handwritten = not text_at(stored, "metadata", "uid")
+    if owner or is_handwritten or stored.get("kind") == names.POLICY_KIND:
+        return Merged(replaced, assumed_owner=owner if omitted else "")
+    # `kubectl apply` keeps the fields of an object that it has not created. A server-side apply may not.
+    return Merged(kept, undecided=() if _managers_of(stored) else omitted)
+
+
+def _without_other_limit(stored: Json, written: Json) -> Json:
+    """Return a PDB without its limit if the manifest sets one, because a PDB cannot have both kinds."""
+    spec = mapping_at(written, "spec")
+    if stored.get("kind") == PDB and any(spec.get(key) is not None for key in PDB_LIMITS):
+        return _replaced(stored, {}, [("spec", key) for key in PDB_LIMITS])
+    return stored
+
+
+def _marks_of(stored: Json) -> Json:
+    meta = mapping_at(stored, "metadata")
+    return mapping_at(meta, "labels") | mapping_at(meta, "annotations")
+
+
+def _owner_of(stored: Json) -> str:
+    return manager_of({"metadata": mapping_at(stored, "metadata")})
+
+
+def _managers_of(stored: Json) -> list[Json]:
+    """Return the entries of ``metadata.managedFields`` that own a part of the ``spec``."""
+    entries = mapping_at(stored, "metadata").get("managedFields")
+    if not isinstance(entries, list):
+        return []
+    return [e for e in entries if isinstance(e, dict) and "f:spec" in mapping_at(e, "fieldsV1")]
+
+
+def _deployed_fields(stored: Json) -> list[Path] | None:
+    """Return the fields that Helm or a server-side apply has set, or None if the object does not show it."""
+    entries = _managers_of(stored)
+    managers = {str(each.get("manager")) for each in entries}
+    appliers = {str(each.get("manager")) for each in entries if each.get("operation") == "Apply"}
+    tools = managers & {"helm", "helm-controller"} | appliers & {"argocd-controller", _FLUX_MANAGER}
+    if _FLUX_MANAGER in tools:
+        # Flux takes over whatever kubectl has written.
+        tools |= {name for name in managers if name.startswith("kubectl")}
+    if not tools and not last_applied(stored):
+        tools = appliers
+    if not tools:
+        return None
+    own = (each for each in entries if str(each.get("manager")) in tools)
+    return [path for each in own for path in _leaves(each["fieldsV1"], ())]
+
+
+def _leaves(fields: Json, path: Path) -> Iterator[Path]:
+    members = [key for key in fields if key.startswith("f:")]
+    # A manager that has only "." owns the mapping, but none of its members.
+    if not members and fields.keys() != {"."}:
+        yield path
+    for key in members:
+        yield from _leaves(mapping_at(fields, key), (*path, key.removeprefix("f:")))
+
+
+def last_applied(stored: Json) -> Json:
+    """Return the labels, annotations and ``spec`` that ``kubectl apply`` has last written, or {}."""
+    text = text_at(mapping_at(stored, "metadata"), "annotations", LAST_APPLIED)
+    with suppress(ValueError, RecursionError):
+        if isinstance(value := json.loads(text), dict):
+            meta = mapping_at(value, "metadata")
+            own = {key: meta[key] for key in ("labels", "annotations") if key in meta}
+            return {"metadata": own, "spec": value.get("spec"), "data": value.get("data")}
+    return {}
+
+
+def value_at(value: object, path: Path) -> object:
+    """Return the member of nested mappings, or None."""
+    for key in path:
+        value = value.get(key) if isinstance(value, dict) else None
+    return value
+
+
+def _replaced(stored: Json, written: Json, removed: Iterable[Path]) -> Json:
+    for path in removed:
+        stored = _without_field(stored, path)
+    return _patched(stored, written)
+
+
+def _without_field(value: Json, path: Path) -> Json:
+    """Return the mapping without a field, and without the mappings that contained only that field."""
+    result = dict(value)
+    key = path[0]
+    if not path[1:]:
+        result.pop(key, None)
+    elif mapping_at(value, key):
+        result[key] = _without_field(value[key], path[1:])
+        if not result[key]:
+            del result[key]
+    return result
+
+
+def _without(stored: Json, earlier: Json, written: Json) -> Json:
+    """Return ``stored`` without the fields that an ``earlier`` manifest had, and that ``written`` lacks."""
+    result = dict(stored)
+    for key, part in earlier.items():
+        is_shared = key in written or key in {"labels", "annotations"}
+        if is_shared and isinstance(part, dict) and isinstance(stored.get(key), dict):
+            result[key] = _without(stored[key], part, mapping_at(written, key))
+        elif key not in written:
+            result.pop(key, None)
+    return result
+
+
+def _patched(stored: Json, patch: Json) -> Json:
+    """Return the result of a JSON merge patch, in which null removes a field and a list replaces a list."""
+    result = dict(stored)
+    for key, part in patch.items():
+        if part is None:
+            result.pop(key, None)
+        elif isinstance(part, dict):
+            result[key] = _patched(mapping_at(stored, key), part)
+        else:
+            result[key] = part
+    return result
+
+
+def differences(old: Json, new: Json) -> list[tuple[Path, object]]:
+    """Return each changed field with its new value, apart from defaults that the API server restores."""
+    found = list(_changed_fields((), _compared(old), _compared(new)))
+    if old.get("kind") == names.POLICY_KIND:
+        return [(path, part) for path, part in found if part is not None or _matters(old, path)]
+    return found
+
+
+def _matters(policy: Json, path: Path) -> bool:
+    return parse_policy(_without_field(policy, path)) != parse_policy(policy)
+
+
+def _compared(value: Json) -> Json:
+    """Return the part of an object that users write, with a NodePool's defaults."""
+    meta = mapping_at(value, "metadata")
+    result = {
+        key: part for key, part in value.items() if key not in {"apiVersion", "status", "metadata"}
+    }
+    result["metadata"] = {
+        key: meta.get(key) for key in ("labels", "annotations", "deletionTimestamp")
+    }
+    result = _without_field(result, ("metadata", "annotations", LAST_APPLIED))
+    if value.get("kind") != names.NODEPOOL_KIND:
+        return result
+    disruption = {
+        "budgets": [{"nodes": "10%"}],
+        "consolidateAfter": "0s",
+        "consolidationPolicy": "WhenEmptyOrUnderutilized",
+    }
+    group = value_at(value, (*TEMPLATE_SPEC, "nodeClassRef", "group"))
+    template = {"spec": dict(defaults_of({"nodeClassRef": {"group": group}}))}
+    return _patched({"spec": {"disruption": disruption, "template": template}}, result)
+
+
+def _changed_fields(path: Path, old: object, new: object) -> Iterator[tuple[Path, object]]:
+    if old == new or (old in (None, []) and new in (None, [])):
+        return
+    if isinstance(old, dict | None) and isinstance(new, dict | None) and (old or new):
+        before = old or {}
+        after = new or {}
+        for key in dict.fromkeys((*after, *before)):
+            yield from _changed_fields((*path, key), before.get(key), after.get(key))
+    elif old or new or "metadata" not in path[-2:]:
+        yield path, new
