@@ -59,6 +59,7 @@ def doubts_about_pools(
             yield from islice(_template_doubts(fleet, old, new, claims), 1)
     yield from islice(_spare_node_doubts(fleet, stranded), 1)
     yield from islice(_displacement_doubts(before.fleet, fleet), 1)
+    yield from islice(_later_node_doubts(before.fleet, after), 1)
     yield from islice(_attraction_doubts(before.fleet, after), 1)
 
 
@@ -246,6 +247,24 @@ def _displacement_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
                 f"Pods have to move to NodePool {others[0]}, which is static, is not Ready or has limits that"
                 " are too low for all their nodes. The forecast does not model which Pods stay Pending."
             )
+
+
+def _later_node_doubts(before: Fleet, after: Report) -> Iterator[str]:
+    """Yield a doubt if the plan drains displaced Pods again, by the settings of the wrong NodePool."""
+    pools = after.fleet.node_pools
+    drained_again = {e.life.origin for e in after.comparison.expected.drains if e.life.generation}
+    for _, claim, others in displaced_pods(before, after.fleet):
+        # The question about a retired NodePool is when it is empty, which the forecast knows.
+        if claim.name not in drained_again or is_retired(pools[claim.pool]):
+            continue
+        own = pools[claim.pool].expire_after, after.policy_of(claim.pool)
+        for name in others:
+            if (pools[name].expire_after, after.policy_of(name)) != own:
+                yield (
+                    f"Pods have to leave NodePool {claim.pool}, and may move to {name}, which has another"
+                    " policy or expireAfter. The forecast does not model their later drains there. To see"
+                    " only their first drain, use a shorter --for."
+                )
 
 
 def _can_grow(pool: Pool, size: Resources) -> bool:

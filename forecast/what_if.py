@@ -18,11 +18,14 @@ from forecast.report import Report, build_report
 from forecast.selection import Question, SelectionError, narrow, nothing_of, select
 from forecast.snapshot import Snapshot
 from forecast.wording import counted
+from hooks import names
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.successor.requirements import labels_satisfy
 
 _DAYS_TO_CATCH_UP: Final = 7
 
@@ -53,12 +56,10 @@ class WhatIf:
     @property
     def new_findings(self) -> list[Row]:
         """The problems with settings that the change causes, in the NodePools that had a policy before."""
-        known = {(row.finding.code, row.pool) for row in self.before.findings}
-        return [
-            row
-            for row in self.after.findings
-            if (row.finding.code, row.pool) not in known and self.before.policy_of(row.pool or "")
-        ]
+        before = self.before
+        known = {(row.finding.code, row.pool or row.policy) for row in before.findings}
+        rows = (e for e in self.after.findings if (e.finding.code, e.pool or e.policy) not in known)
+        return [e for e in rows if (before.policy_of(e.pool) if e.pool else before.has_policy)]
 
     def narrowed(self, question: Question) -> WhatIf:
         """Return the part of both forecasts that the user asks about."""
@@ -129,15 +130,25 @@ def _caveats(before: Report, after: Report) -> Iterator[str]:
             f"{counted(len(displaced), 'Pod')} can get a new node only in another NodePool"
             f" ({format_name_list(pools, 3)}). The forecast gives those nodes the settings of the old one."
         )
+    for pool in before.fleet.pools():
+        if _allows_spot(after.fleet.node_pools[pool.name]) and not _allows_spot(pool):
+            yield f"NodePool {pool.name} can get Spot nodes, whose interruptions no forecast counts."
     for each in after.plan.pools:
         old = before.policy_of(each.pool.name)
         new = each.policy
         if old is None or new is None:
             continue
+        if old.name != new.name:
+            yield f"NodePool {each.pool.name} gets RotationPolicy {new.name} in place of {old.name}."
         if new.move_first and not old.move_first:
             yield "MoveFirst needs the Helm value moveFirst.enabled, which the forecast takes as given."
         if (old.safety, old.strategy, old.drift_soak) != (new.safety, new.strategy, new.drift_soak):
             yield "Every new node works in the forecast, so it does not show what a safeguard is worth."
+
+
+def _allows_spot(pool: Pool) -> bool:
+    rules = (rule for rule in pool.requirements if rule.key == names.CAPACITY_TYPE_LABEL)
+    return all(labels_satisfy(rule, {rule.key: "spot"}) for rule in rules)
 
 
 def _first_zone(fleet: Fleet) -> str | None:
@@ -156,9 +167,9 @@ def _newly_stranded(before: Fleet, after: Report) -> Iterator[StrandedPod]:
 
 
 def _budget_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
-    known = {each.key for each in before.disruption_budgets}
+    known = {(each.key, each.selector) for each in before.disruption_budgets}
     for each in after.disruption_budgets:
-        if each.key in known or not each.namespace or each.selector is None:
+        if (each.key, each.selector) in known or not each.namespace or each.selector is None:
             continue
         if not after.pods_in(each.namespace, each.selector):
             yield (

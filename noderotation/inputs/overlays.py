@@ -175,6 +175,8 @@ class Overlays:
 
     def doubts(self) -> list[str]:
         """Return a message for each object whose change the forecast does not model."""
+        if not self.is_what_if:
+            return []
         added = self._added()
         doubts = {
             key: _doubt_about_new(key, new.value) for key, new in added.items()
@@ -260,7 +262,7 @@ def _doubt_about_new(key: Key, new: Json) -> str:
         )
     if key[1] == PDB and not text_at(new, "metadata", "namespace"):
         return f"{_title(key)} has no effect. Give it a metadata.namespace."
-    if key[1] != names.POLICY_KIND and not is_whole(new):
+    if not is_whole(new):
         return f"The cluster has no {_title(key)} to change. Correct the name, or write a whole manifest."
     # A new NodePool has no nodes that its other fields could affect.
     unknown = list(unmodelled_fields({"kind": PDB}, new)) if key[1] == PDB else []

@@ -88,7 +88,7 @@ class Summary:
             return (
                 "The change alters only cost and pace."
                 if self.rows
-                else "The change alters no total of this forecast."
+                else "The change makes no difference to the numbers of this forecast."
             )
         if self.verdict == "mixed":
             return "The change makes some things worse, and others better."

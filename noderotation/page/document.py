@@ -34,7 +34,11 @@ from noderotation.page.timeline import Timeline
 
 MAX_FUTURE_NODE_ROWS: Final = 500
 """The maximum number of table rows for future nodes. Every node that already exists always gets a row."""
+_PICTURE_WIDTH: Final = 1140
+_CHARACTER_WIDTH: Final = 8
 _PICTURE_COLUMNS: Final = 150
+_REASON_COLUMNS: Final = 86
+"""The length of a node's reason from which the picture has to be wider."""
 _TEMPLATES: Final = Environment(
     loader=PackageLoader("noderotation.page"),
     autoescape=True,
@@ -63,10 +67,8 @@ def render_html(report: Report, what_if: Summary | None = None, *, live: bool = 
     plan, script = report.plan, _TEMPLATES.get_template("page.js").render()
     pools = overview.pool_rows(report)
     level, verdict = overview.verdict(report, pools)
-    if what_if is not None:
-        verdict = what_if.headline
-        if level == GOOD and (what_if.doubts or what_if.is_worse):
-            level = WARNING
+    if level == GOOD and what_if is not None and (what_if.doubts or what_if.is_worse):
+        level = WARNING
     drift = drift_headline(report), drift_outlook.advice(report.drift), next_image_hint(report)
     page = _TEMPLATES.get_template("page.html").render(
         report=report,
@@ -98,7 +100,11 @@ def render_svg(plan: Plan, what_if: Summary | None = None) -> str:
     """Return an SVG image with a timeline for each existing node. Future nodes are not drawn."""
     sentences = [] if what_if is None else what_if.sentences()
     preface = [line for text in sentences for line in Screen(_PICTURE_COLUMNS).wrap(text)]
-    return _TEMPLATES.get_template("picture.svg").render(plan=plan, preface=preface)
+    longest = max(
+        (len(words.reason(life)) for life in plan.lives if not life.generation), default=0
+    )
+    width = _PICTURE_WIDTH + _CHARACTER_WIDTH * max(longest - _REASON_COLUMNS, 0)
+    return _TEMPLATES.get_template("picture.svg").render(plan=plan, preface=preface, width=width)
 
 
 def _row_ids(pools: Sequence[overview.PoolRow]) -> dict[SimulatedNode, str]:

@@ -276,6 +276,17 @@ AGENT = merged(
         ),
         (cluster(AGENT, tolerations=[{"operator": "Exists"}]), TAINT, "DaemonSet shop/cni"),
         (cluster(topologySpreadConstraints=SPREAD), requiring(ZONE, "b"), "relative to other Pods"),
+        (
+            cluster(budget("web", 1)),
+            edit(budget("web"), maxUnavailable=1, selector={"matchLabels": {"app": "wbe"}}),
+            "selects no Pod",
+        ),
+        (
+            cluster(),
+            edit(policy(), suspend=True) | {"metadata": {"name": "nighty"}},
+            "no RotationPolicy nighty",
+        ),
+        (cluster(pool("spare"), own=pool(life="100h")), TAINT, "their later drains"),
         (cluster()[1:], pool("spot", weight=50), "in NodePool spot"),
     ],
 )
@@ -374,6 +385,7 @@ def test_the_source_of_the_cluster_makes_no_difference(
     "manifest",
     [
         edit(POOL, disruption=None),
+        policy(nodePoolSelector={"matchLabels": {"a": "b"}}) | {"metadata": {"name": "unused"}},
         edit(POOL, template={"metadata": {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}}),
     ],
 )
@@ -394,4 +406,17 @@ def test_a_policy_field_can_be_beyond_the_forecast(plan: Plan) -> None:
 def test_pods_that_must_change_their_nodepool_are_pointed_out(plan: Plan) -> None:
     assert "4 Pods can get a new node only in another NodePool (spare)" in said(
         plan(cluster(pool("spare")), TAINT)
+    )
+
+
+def test_spot_nodes_and_a_change_of_policy_are_pointed_out(plan: Plan) -> None:
+    key = "karpenter.sh/capacity-type"
+    on_demand = cluster(own=merged(POOL, requiring(key, "on-demand")))
+    assert "can get Spot nodes" in said(plan(on_demand, requiring(key, "on-demand", "spot")))
+    special = policy(nodePoolSelector={"matchLabels": {"a": "b"}}) | {
+        "metadata": {"name": "special"}
+    }
+    labelled = merged(edit(POOL), {"metadata": {"labels": {"a": "b"}}})
+    assert "special in place of nightly" in str(
+        compared(plan, cluster(special), labelled)["warnings"]
     )
