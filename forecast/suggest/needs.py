@@ -144,13 +144,25 @@ def is_suggested(name: str) -> bool:
     return _OWN_NAME.fullmatch(name) is not None
 
 
-def needs_of(
+def needs_of_all(
+    fleet: Fleet, request: Request, now: datetime, today: Mapping[str, Sequence[SimulatedNode]]
+) -> list[Needs]:
+    """Return the needs of each NodePool. ``today`` has the forecast of its nodes if nothing is changed."""
+    needs = {p.name: _needs_of(fleet, p, request, now, today[p.name]) for p in fleet.pools()}
+    raised = {name: e.changed for name, e in needs.items() if e.changed.limits != e.pool.limits}
+    if raised:
+        # A NodePool with higher limits may be able to take the Pods of a full or retired one.
+        roomier = replace(fleet, node_pools={**fleet.node_pools, **raised})
+        for pool in fleet.pools():
+            if pool.name not in raised:
+                needs[pool.name] = _needs_of(roomier, pool, request, now, today[pool.name])
+    return list(needs.values())
+
+
+def _needs_of(
     fleet: Fleet, pool: Pool, request: Request, now: datetime, today: Sequence[SimulatedNode]
 ) -> Needs:
-    """Return the mildest policy for the NodePool, and the NodePool as that policy needs it to be.
-
-    ``today`` is the forecast of the NodePool's nodes if nothing is changed.
-    """
+    """Return the mildest policy for the NodePool, and the NodePool as that policy needs it to be."""
     governance = resolve_governance(fleet.policies, pool.labels)
     current = governance.policy
     obs = without_surge_usage(fleet.observation(pool, now))

@@ -33,7 +33,7 @@ from forecast.suggest.needs import (
     Needs,
     Request,
     longer_expire_after,
-    needs_of,
+    needs_of_all,
 )
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
@@ -121,12 +121,10 @@ def suggest(
             fleet, pool, now, replace(request.assumed, span=span)
         )
 
-    mildest = [
-        needs_of(
-            fleet, pool, request, now, unchanged(pool.name, request.span or SHORTEST_SPAN).nodes
-        )
-        for pool in fleet.pools()
-    ]
+    nodes_today = {
+        name: unchanged(name, request.span or SHORTEST_SPAN).nodes for name in fleet.node_pools
+    }
+    mildest = needs_of_all(fleet, request, now, nodes_today)
     slow = pessimistic(mildest, request)
     # Each round withdraws a change, so the last possible proposal is to change nothing.
     while True:

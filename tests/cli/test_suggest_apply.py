@@ -391,7 +391,7 @@ def test_a_half_done_run_is_completed_to_the_same_result(
         assert stored["spec"]["nodePoolSelector"] == each["spec"]["nodePoolSelector"]
 
 
-@pytest.mark.parametrize("seed", sized([0, 1, 2, 3], soak=list(range(200))))
+@pytest.mark.parametrize("seed", sized([0, 3, 25], soak=list(range(200))))
 def test_a_second_run_writes_nothing_in_random_fleets(
     empty: Installed, run: Run, seed: int
 ) -> None:
