@@ -139,6 +139,10 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
     left = list(texts.git_lines(proposal))
     if suggestion.is_bad:
         left.append("The policies do not solve everything. The first lines above say what remains.")
+    if status == EXIT_INCOMPLETE:
+        left.append(
+            "Some checks could not be made. Run `noderotation doctor` again as they describe."
+        )
     closing = "The policies are in place. `noderotation status` shows what happens next."
     print_text("\n".join(("", closing, *left)))
     return EXIT_INCOMPLETE if left else status

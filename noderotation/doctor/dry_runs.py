@@ -104,7 +104,20 @@ def _select(installation: Installation, wanted: Sequence[str], pools: list[str])
             "No RotationPolicy selects a NodePool yet, so the dry runs use every NodePool.",
             "Apply a RotationPolicy, or name the NodePools that you want to rotate.",
         )
-    return passed(f"The dry runs use the NodePools that a policy selects: {', '.join(pools)}.")
+    # A NodePool that is scaled to zero has nothing to rotate. If all are, nothing can be verified.
+    empty = [name for name in pools if not _has_claims(installation, name)]
+    skipped = ""
+    if empty and empty != pools:
+        pools[:] = [name for name in pools if name not in empty]
+        skipped = f" They skip those without a node: {', '.join(empty)}."
+    return passed(
+        f"The dry runs use the NodePools that a policy selects: {', '.join(pools)}.{skipped}"
+    )
+
+
+def _has_claims(installation: Installation, pool: str) -> bool:
+    labels = f"{names.NODEPOOL_LABEL}={pool}"
+    return bool(installation.client.first(NODECLAIMS.collection_path(), 1, labels=labels))
 
 
 def _governance(installation: Installation, labels: dict[str, str]) -> Governance:

@@ -118,6 +118,14 @@ def test_no_command_has_a_warning_afterwards(cluster: Installed, run: Run) -> No
     assert "findings" not in cluster.stored(POLICIES)["suggested"]["status"]["pools"][0]
 
 
+def test_a_nodepool_without_nodes_leaves_nothing_to_do(cluster: Installed, run: Run) -> None:
+    put(cluster.server, ordinary("gpu"))
+    done = run(*APPLY, "--yes")
+    assert (done.exit_code, cluster.written()) == (0, ["api", "gpu", "suggested"])
+    assert "They skip those without a node: gpu." in done.stdout
+    assert run("doctor", "gpu").exit_code == 3
+
+
 @pytest.mark.parametrize("again", [APPLY, ("suggest", "--apply")])
 def test_a_second_run_writes_nothing(cluster: Installed, run: Run, again: tuple[str, ...]) -> None:
     run(*APPLY, "--yes")
