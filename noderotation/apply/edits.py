@@ -11,6 +11,7 @@ from forecast.ownership import manager_of
 from hooks import names
 from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
+from noderotation.inputs.merging import patched
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 
 
@@ -59,22 +60,9 @@ class Edit:
         return ["patch", self.kind.lower(), self.name, "--type=merge", "-p", patch]
 
 
-def merged(stored: Mapping[str, Any], patch: Mapping[str, Any]) -> Json:
-    """Return the result of a JSON merge patch, in which null removes a field and a list replaces a list."""
-    result = dict(stored)
-    for key, part in patch.items():
-        if part is None:
-            result.pop(key, None)
-        elif isinstance(part, dict):
-            result[key] = merged(stored.get(key) or {}, part)
-        else:
-            result[key] = part
-    return result
-
-
 def _changed_fields(stored: Mapping[str, Any], patch: Json) -> Iterator[tuple[str, Any, Any]]:
     """Yield the name, the old value and the patch of each field that the patch changes."""
-    after = merged(stored, patch)
+    after = patched(dict(stored), patch)
     for key, part in patch.items():
         if after.get(key) != stored.get(key):
             yield key, stored.get(key), part

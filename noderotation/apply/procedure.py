@@ -126,8 +126,8 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
         cause = "Interrupted. The policies are in place, but the installation is not verified."
         if status == EXIT_FAILED:
             cause = (
-                "Error: The policies are in place, but a check has failed. Until you fix its cause, nothing"
-                " may replace the drifted nodes of NodePools in which Karpenter's drift is blocked."
+                "Error: The policies are in place, but a check has failed. Until you fix its cause, drifted"
+                " nodes may not be replaced in the NodePools in which Karpenter's drift is blocked."
             )
         lines = texts.stopped_lines(proposal, writer, proposal.awaited, access.kubectl(cluster))
         print_text("\n".join(("", cause, *texts.git_lines(proposal), *lines)), err=True)

@@ -9,7 +9,8 @@ from forecast.suggest.suggestion import Suggestion
 from hooks import names
 from hooks.cluster.responses import Json
 from hooks.rotation.policy.governance import specificity
-from noderotation.apply.edits import Edit, merged
+from noderotation.apply.edits import Edit
+from noderotation.inputs.merging import patched
 from noderotation.output.suggest.render import policy_manifest
 
 
@@ -63,7 +64,7 @@ def _pool_edits(suggestion: Suggestion) -> Iterator[Edit]:
         patch: Json = {}
         for change in suggestion.changes:
             if change.required and name in change.pools:
-                patch = merged(patch, change.patch)
+                patch = patched(patch, dict(change.patch))
         if patch:
             yield Edit(names.NODEPOOL_KIND, name, stored, patch)
 

@@ -6,6 +6,7 @@ import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
+from forecast.ownership import manager_of
 from forecast.suggest.suggestion import Suggestion
 from forecast.wording import local, named_pools
 from hooks.rotation.policy.windows import next_opening, open_occurrence
@@ -98,6 +99,10 @@ def optional_lines(suggestion: Suggestion, kubectl: Sequence[str]) -> Iterator[s
         yield from (
             f"  {shlex.join(kubectl)}{each.removeprefix('kubectl')}" for each in step.commands
         )
+    pools = {name for change in suggestion.changes if not change.required for name in change.pools}
+    stored = suggestion.cluster.inputs.pool_manifests
+    if managed := pools & {each["metadata"]["name"] for each in stored if manager_of(each)}:
+        yield f"For {named_pools(managed)}, make the optional changes in Git instead."
 
 
 def stopped_lines(

@@ -14,7 +14,8 @@ from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused, Unavailable
 from hooks.cluster.patches import patch_between
 from hooks.cluster.responses import Json
-from noderotation.apply.edits import Edit, merged
+from noderotation.apply.edits import Edit
+from noderotation.inputs.merging import patched
 
 RETRY_SECONDS: Final = 0.5
 _ATTEMPTS: Final = 6
@@ -58,7 +59,7 @@ class Writer:
         except NotFound:
             current = None
         # An earlier attempt may have succeeded although its answer was lost.
-        if current is not None and merged(current, edit.patch) == current:
+        if current is not None and patched(current, edit.patch) == current:
             return
         if _settings(current) != _settings(edit.before):
             raise ChangedMeanwhile(edit.title)
@@ -68,7 +69,7 @@ class Writer:
             if current is None:
                 self._connection.create(edit.resource.collection_path(), edit.patch, self._query)
             else:
-                operations = patch_between(current, merged(current, edit.patch))
+                operations = patch_between(current, patched(current, edit.patch))
                 self._connection.patch(path, operations, query=self._query)
         except (Conflict, NotFound, Refused):
             self.unconfirmed = earlier

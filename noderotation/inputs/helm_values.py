@@ -108,19 +108,24 @@ def sets_up_features(values: Json) -> bool:
 
 def unmodelled_values(values: Json, fleet: Fleet) -> Iterator[str]:
     """Yield a sentence if the values set noderotation up differently from what the forecast assumes."""
-    default = True if values.get("recommended") is True else None
+    # As in the chart, `recommended` overrides the values that it stands for.
+    is_recommended = values.get("recommended") is True
     drain = mapping_at(values, "drain")
     protects = fleet.drain_rules.terms.protect_last_replica
     assumed = {"enabled": fleet.graceful_drain}
     if fleet.graceful_drain:
         assumed["protectLastReplica"] = protects
     for key, is_on in assumed.items():
-        wanted = default if drain.get(key) is None else drain[key]
+        wanted = is_recommended or drain.get(key)
         if isinstance(wanted, bool) and wanted != is_on:
             advice = (
                 " To preview it, add --graceful-drain or --protect-last-replica." if wanted else ""
             )
             yield f"The forecast does not model a change of the Helm value drain.{key}.{advice}"
     moves_first = any(isinstance(each, Policy) and each.move_first for each in fleet.policies)
-    if moves_first and mapping_at(values, "moveFirst").get("enabled") is False:
+    if (
+        moves_first
+        and not is_recommended
+        and mapping_at(values, "moveFirst").get("enabled") is False
+    ):
         yield "The forecast does not model the strategy MoveFirst without the Helm value moveFirst.enabled."

@@ -72,7 +72,7 @@ def merge(stored: Json, manifest: Document) -> Merged:
         return _merge_whole(_without_other_limit(stored, written), written)
     if _owner_of(stored) or last_applied(stored):
         stored = _without_other_limit(stored, written)
-    return Merged(_patched(stored, written))
+    return Merged(patched(stored, written))
 
 
 def is_whole(manifest: Json) -> bool:
@@ -86,12 +86,12 @@ def _merge_whole(stored: Json, written: Json) -> Merged:
         return Merged(_replaced(stored, written, deployed))
     earlier = last_applied(stored)
     if earlier and _marks_of(stored).keys().isdisjoint(_OWN_RECORDS):
-        return Merged(_patched(_without(stored, earlier, written), written))
+        return Merged(patched(_without(stored, earlier, written), written))
     owner = _owner_of(stored)
     labels = mapping_at(mapping_at(stored, "metadata"), "labels") if owner else {}
     own_labels = (("metadata", "labels", key) for key in labels if not key.startswith(_TOOL_LABELS))
     replaced = _replaced(stored, written, [("spec",), *own_labels])
-    kept = _patched(stored, written)
+    kept = patched(stored, written)
     omitted = tuple(path for path, _ in differences(kept, replaced))
     is_handwritten = not text_at(stored, "metadata", "uid")
     if owner or is_handwritten or stored.get("kind") == names.POLICY_KIND:
@@ -172,7 +172,7 @@ def value_at(value: object, path: Path) -> object:
 def _replaced(stored: Json, written: Json, removed: Iterable[Path]) -> Json:
     for path in removed:
         stored = _without_field(stored, path)
-    return _patched(stored, written)
+    return patched(stored, written)
 
 
 def _without_field(value: Json, path: Path) -> Json:
@@ -200,14 +200,14 @@ def _without(stored: Json, earlier: Json, written: Json) -> Json:
     return result
 
 
-def _patched(stored: Json, patch: Json) -> Json:
+def patched(stored: Json, patch: Json) -> Json:
     """Return the result of a JSON merge patch, in which null removes a field and a list replaces a list."""
     result = dict(stored)
     for key, part in patch.items():
         if part is None:
             result.pop(key, None)
         elif isinstance(part, dict):
-            result[key] = _patched(mapping_at(stored, key), part)
+            result[key] = patched(mapping_at(stored, key), part)
         else:
             result[key] = part
     return result
@@ -244,7 +244,7 @@ def _compared(value: Json) -> Json:
     }
     group = value_at(value, (*TEMPLATE_SPEC, "nodeClassRef", "group"))
     template = {"spec": dict(defaults_of({"nodeClassRef": {"group": group}}))}
-    return _patched({"spec": {"disruption": disruption, "template": template}}, result)
+    return patched({"spec": {"disruption": disruption, "template": template}}, result)
 
 
 def _changed_fields(path: Path, old: object, new: object) -> Iterator[tuple[Path, object]]:

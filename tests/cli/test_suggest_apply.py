@@ -362,6 +362,10 @@ def test_a_managed_nodepool_gets_its_policy_and_a_change_for_git(
         assert f"{tool} manages NodePool web, so make this change in Git:\n  spec:" in done.stdout
         assert "Karpenter also replaces drifted nodes at any hour" in done.stdout
         assert "Optional" not in done.stdout
+    cluster.budgets("web").extend([DRIFT_BUDGET, PAUSE])
+    done = run(*APPLY, "--yes")
+    assert (done.exit_code, cluster.written()) == (0, ["api", "suggested"])
+    assert "For NodePool web, make the optional changes in Git" in done.stdout
 
 
 def test_a_common_label_alone_is_no_sign_of_argo_cd(cluster: Installed, run: Run) -> None:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from noderotation.inputs.documents import Document
+from noderotation.inputs.helm_values import unmodelled_values
+from noderotation.inputs.snapshot import parse_snapshot
 from tests.forecast.dumps import KEPT, Object, budget, deployment, node, pod, policy, pool
 from tests.forecast.test_advice import findings, with_template
 from tests.forecast.test_suggest import suggested, with_changes
@@ -27,6 +30,14 @@ def test_the_helm_step_fits_the_installation(marks: Object | None, command: str)
     assert printed.partition(" --wait")[0] == command
     assert "recommended=true" in (printed or step["message"])
     assert step["helmValues"]["recommended"]
+
+
+def test_recommended_overrides_the_defaults_in_a_copy_of_the_charts_values() -> None:
+    cluster = parse_snapshot([Document("dump", policy(strategy="MoveFirst"))])
+    fleet = cluster.with_graceful_drain(protect_last_replica=True).fleet
+    values: Object = {"drain": {"enabled": False}, "moveFirst": {"enabled": False}}
+    assert len(list(unmodelled_values(values, fleet))) == 2
+    assert list(unmodelled_values(values | {"recommended": True}, fleet)) == []
 
 
 @pytest.mark.parametrize("optional", [False, True])
