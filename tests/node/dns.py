@@ -9,6 +9,8 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from typing_extensions import override
+
 from tests.e2e.api import Api
 from tests.node import layout
 
@@ -38,6 +40,7 @@ def serving_names(api: Api) -> Iterator[None]:
     """Answer queries on the bridge's address until the end of ``with``."""
 
     class Handler(socketserver.BaseRequestHandler):
+        @override
         def handle(self) -> None:
             query, connection = self.request
             connection.sendto(_response(query, api), self.client_address)
