@@ -73,6 +73,12 @@ def test_anything_else_is_an_error(status: int, body: bytes, cause: str) -> None
     assert cause in result_of(Loopback(body, status)).error
 
 
+def test_a_partial_result_of_victoriametrics_holds() -> None:
+    assert "isPartial is true" in result_of(Loopback(success(isPartial=True))).error
+    assert result_of(Loopback(success(isPartial=False))) == QueryResult()
+    assert result_of(Loopback(success({"zone": "b"}, isPartial=True))).series == '{zone="b"}'
+
+
 def test_a_comment_on_the_query_is_no_error() -> None:
     body = success(warnings=["PromQL info: metric might not be a counter"])
     assert result_of(Loopback(body)) == QueryResult()

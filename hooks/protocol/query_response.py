@@ -40,6 +40,7 @@ class QueryResponse(TypedDict):
     data: NotRequired[QueryData | None]
     error: NotRequired[str]
     warnings: NotRequired[list[str] | None]
+    isPartial: NotRequired[bool | None]
 
 
 def parse_query_response(status: int, body: bytes) -> QueryResult:
@@ -49,7 +50,11 @@ def parse_query_response(status: int, body: bytes) -> QueryResult:
         if response["status"] == "error":
             return QueryResult(error=f"Prometheus reports: {response.get('error', 'an error')}")
         if status == HTTPStatus.OK and (data := response.get("data")):
-            return _result_of(data, response.get("warnings") or [])
+            warnings = response.get("warnings") or []
+            # A VictoriaMetrics cluster sets this member instead of a warning.
+            if response.get("isPartial"):
+                warnings = [*warnings, "isPartial is true, so a storage node has not answered"]
+            return _result_of(data, warnings)
     except ShapeError:
         pass
     # The body is not quoted, because the error page of a proxy can repeat the address and the credentials.
