@@ -87,7 +87,7 @@ def build_hook_app(
         notifier.check_receivers()
         at_exit(notifier.close)
         sync_nodepool.notifier = notifier
-        summaries = WindowSummaries(api.within, notifier, settings.history)
+        summaries = WindowSummaries(api.within, notifier, settings)
 
     def sync_policy(body: bytes, *, deadline: float, **_: object) -> bytes:
         summarize = None if summaries is None else partial(summaries.emit, deadline=deadline)

@@ -31,7 +31,19 @@ PARTS = (
     "Causes and fixes:",
     "After the fix:",
 )
-"""The parts of each alert's section in the runbook, in order."""
+"""The parts of the runbook's section about an alert that is not critical, in order."""
+CRITICAL = [name for name, rule in ALERTS.items() if rule["labels"]["severity"] == "critical"]
+RELEASED_ANCHORS = """
+gracefuldraincertificateends gracefuldraintimeout noderotationcandidatesleft
+noderotationdeadlinenear noderotationdrainstuck noderotationdriftloop noderotationexpired
+noderotationfailed noderotationforcefulfallback noderotationhalted noderotationhealthunknown
+noderotationlastchance noderotationlastwindowmissed noderotationlonghold
+noderotationmovenotpermitted noderotationmovereturned noderotationnodetooold noderotationnopass
+noderotationnothingcompleted noderotationnotificationfailed noderotationpolicyconflict
+noderotationretries noderotationshortlead noderotationunattended noderotationworkloaddown
+noderotationworkloadfailed
+"""
+"""What follows ``docs/runbook.md#`` in the alerts that users may have installed. Remove none."""
 
 
 def shipped(name: str) -> dict[str, Any]:
@@ -155,9 +167,32 @@ def test_an_alert_says_what_it_is_about_and_leads_to_its_section(alert: str) -> 
     assert len(annotations["summary"]) < 100
 
 
+def test_the_link_of_every_released_alert_still_has_its_section() -> None:
+    anchors = {title.lower() for title in re.findall(r"^#+ (\w+)$", RUNBOOK, re.MULTILINE)}
+    assert set(RELEASED_ANCHORS.split()) <= anchors
+
+
 @pytest.mark.parametrize("alert", ALERTS)
-def test_each_runbook_section_has_all_parts_and_commands_to_diagnose(alert: str) -> None:
-    section = RUNBOOK.split(f"\n## {alert}\n")[1].split("\n## ")[0]
+def test_an_alert_says_what_to_do_without_its_link(alert: str) -> None:
+    description = " ".join(ALERTS[alert]["annotations"]["description"].split())
+    assert re.search(r"`(noderotation|kubectl) [a-z]|Renew the certificate in Secret", description)
+    assert "runbook" not in description
+
+
+def section_of(alert: str) -> str:
+    return RUNBOOK.split(f"\n### {alert}\n")[1].split("\n##")[0]
+
+
+@pytest.mark.parametrize("alert", CRITICAL)
+def test_the_section_of_a_critical_alert_begins_with_what_is_down_and_one_step(alert: str) -> None:
+    down, step, _ = section_of(alert).strip().split("\n\n")
+    assert down.startswith("**Down:** ")
+    assert step.startswith("**Next step:** ")
+
+
+@pytest.mark.parametrize("alert", [each for each in ALERTS if each not in CRITICAL])
+def test_each_other_section_has_all_parts_and_commands_to_diagnose(alert: str) -> None:
+    section = section_of(alert)
     assert tuple(re.findall(r"^\*\*(.*?)\*\*", section, re.MULTILINE)) == PARTS
     diagnosis = section.split(PARTS[2])[1].split(PARTS[3])[0]
     assert re.search(r"^kubectl ", diagnosis, re.MULTILINE)

@@ -36,7 +36,7 @@ from tests.monitoring_files import (
 )
 from tests.promql import grouped_by, selectors
 from tests.support.event_kinds import EVENT_KINDS
-from tests.telemetry.halts import HALT, RETURN, TROUBLE
+from tests.telemetry.halts import HALT, PRESENT, RETURN, TROUBLE
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
@@ -84,7 +84,12 @@ def test_the_hook_server_that_has_seen_one_of_everything_exports_what_names_says
     metrics.add(RolloutMetrics())
     metrics.add(NotificationMetrics())
     figures = PoolGauges(
-        period=timedelta(days=1), halt=HALT, returns=(RETURN,), troubles=(TROUBLE,), pre_pull=True
+        period=timedelta(days=1),
+        halt=HALT,
+        present=PRESENT,
+        returns=(RETURN,),
+        troubles=(TROUBLE,),
+        pre_pull=True,
     )
     metrics.set_pool_gauges("api", figures, Reason.HALTED)
     metrics.count("api", Decision(Step.COMPLETED, Reason.ROTATION_COMPLETED), frozenset())
@@ -213,8 +218,8 @@ def test_every_column_of_a_policy_that_counts_pools_can_be_seen_on_the_dashboard
 
 
 def test_the_runbook_has_a_section_for_each_alert_and_for_nothing_else() -> None:
-    sections = re.findall(r"^## (\w+)$", RUNBOOK, re.MULTILINE)
-    assert sections == [*ALERTS]
+    sections = re.findall(r"^### (\w+)$", RUNBOOK, re.MULTILINE)
+    assert sections == sorted(ALERTS, key=lambda e: ALERTS[e]["labels"]["severity"] != "critical")
 
 
 def test_the_runbook_and_the_docs_look_for_events_that_there_are() -> None:

@@ -236,6 +236,11 @@ class Fleet:
         del pool_uid, since
         return ""
 
+    def eviction_denial(self, pod: Pod) -> str:
+        """Return "", because a forecast asks no admission webhook."""
+        del pod
+        return ""
+
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return no refusal. A forecast knows of one only from the NodePool's ``move-check`` annotation."""
         del node

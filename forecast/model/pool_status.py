@@ -29,11 +29,12 @@ from hooks.rotation.checks.drain_blockers import describe_blocking_pods
 from hooks.rotation.context import View
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import Decision, Step
-from hooks.rotation.model.durations import add_clamped, elapsed
+from hooks.rotation.model.durations import ALWAYS, add_clamped, elapsed
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.last_chance import Queued
 from hooks.rotation.policy.loads import sample_of
@@ -95,10 +96,11 @@ class PoolStatusReport:
     closed: Sequence[ClosedNode]
     planned_closings: Sequence[PlannedClosing]
     request: RequestProgress | None
-    paused_until: datetime | None
     overdue: Sequence[OverdueNode] = ()
     failed: Sequence[FailedNode] = ()
     """The nodes whose last attempt has failed. ``done`` and ``request`` assume that a retry succeeds."""
+    present: Present = field(default_factory=lambda: Present(ALWAYS))
+    """What is down, and the next step. Only ``noderotation status`` sets it."""
 
     @property
     def phase(self) -> Phase:
@@ -171,7 +173,6 @@ def pool_status_of(
         closed=closed,
         planned_closings=planned_closings_of(nodes, closed, now),
         request=progress_of(fleet, obs, nodes, is_stalled=outlook.is_stalled),
-        paused_until=_paused_until(pool, now),
         overdue=[each for each in overdue_nodes(policy, remaining) if each.since <= now],
     )
 
@@ -189,13 +190,6 @@ def _decision_of(fleet: Fleet, obs: Observation) -> Decision:
     ):
         return Decision(Step.MOVE_PODS, Reason.MOVING_PODS)
     return decision
-
-
-def _paused_until(pool: Pool, now: datetime) -> datetime | None:
-    # The annotation stays on the NodePool after the pause has ended.
-    if isinstance(pool.freeze, datetime) and pool.freeze > now:
-        return pool.freeze
-    return None
 
 
 def _situation_of(obs: Observation, policy: Policy, nodes: Sequence[SimulatedNode]) -> Situation:

@@ -20,6 +20,7 @@ from hooks.cluster.errors import (
     DENIAL_STATUSES,
     NotFound,
     NotServed,
+    OutOfTime,
     Refused,
     TooManyObjects,
     Unavailable,
@@ -289,6 +290,16 @@ class ApiReader:
         terms = DrainContext(LONG_AGO, DEFAULT_TIMEOUT, self.enabled_annotation)
         verdict = preview_eviction(parsed, terms, partial(self.is_single_node_claim, namespace))
         return verdict.answer is Answer.DENY
+
+    def eviction_denial(self, pod: Pod) -> str:
+        """Return why the API server denies a dry run of the Pod's eviction, or "" if it does not."""
+        try:
+            return self.api.evict_pod(pod.namespace, pod.name, uid=pod.uid, dry_run=True)
+        except OutOfTime:
+            raise
+        except Unavailable as error:
+            # A webhook that cannot be reached fails the eviction with HTTP status 500.
+            return str(error)
 
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""

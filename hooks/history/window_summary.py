@@ -9,11 +9,12 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from hooks import names
-from hooks.history.model import Outcome, RotationRecord
+from hooks.history.model import Incident, Outcome, RotationRecord
 from hooks.rotation.model.durations import SECOND, format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.present import Present
 from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.calendar import calendar_of
 from hooks.rotation.policy.windows import window_figures
@@ -111,9 +112,13 @@ def _times_of(pool: Pool) -> Iterator[datetime]:
 
 
 def summary_event(
-    window: ClosedWindow, records: Sequence[RotationRecord] | None, now: datetime
+    window: ClosedWindow,
+    records: Sequence[RotationRecord] | None,
+    incidents: Sequence[Incident],
+    present: Present | None,
+    now: datetime,
 ) -> EmitEvent:
-    """Return the WindowSummary Event. ``records`` is None if the history is not available."""
+    """Return the WindowSummary Event. ``records`` and ``present`` are None if they are not available."""
     policy = window.policy
     counts = None if records is None else _count(window, records)
     figures = "The history is not available, so nothing was counted."
@@ -124,13 +129,20 @@ def summary_event(
     troubles = list(_troubles(window))
     pools = format_name_list([pool.name for pool in window.pools], _MAX_NAMES)
     period = f"{format_timestamp(window.opened)} to {format_timestamp(window.closed)}"
-    note = " ".join((f"The window lasted from {period}. NodePools: {pools}.", figures, *troubles))
+    failures = list(_failures(window, records or (), incidents))
+    sentences = (f"The window lasted from {period}. NodePools: {pools}.", figures)
     has_setbacks = counts is not None and any(
         counts[e] for e in (_RETURNED, _FAILED, _EXPIRED, _FORCED)
     )
     advice = "Nothing. `noderotation status` shows whether nodes are still due."
-    if troubles or has_setbacks:
-        advice = "Run `noderotation history` for the causes, and `noderotation status` for the nodes left."
+    if troubles or present is None or counts is None:
+        advice = "Run `noderotation status` to see what is down now, and the next step."
+    elif failures or has_setbacks:
+        advice = "Run `noderotation history` to see what has failed, and check that it is fixed for good."
+    # A pause or a rotation in progress is no reason to overlook what has failed.
+    only_waits = present is not None and not present.step.needs_a_person
+    keeps_advice = only_waits and bool(failures or has_setbacks)
+    title = f"The maintenance window of RotationPolicy {policy.name} has closed"
     return EmitEvent(
         name=window.event_name,
         reason=names.WINDOW_SUMMARY,
@@ -139,10 +151,25 @@ def summary_event(
         kind=names.POLICY_KIND,
         regarding=policy.name,
         regarding_uid=policy.uid,
-        note=note,
+        note=" ".join((*sentences, *troubles, *failures)),
         at=now,
-        notice=Notice(f"The maintenance window of RotationPolicy {policy.name} has closed", advice),
+        notice=Notice(title, advice, present=present, keeps_advice=keeps_advice),
     )
+
+
+def _failures(
+    window: ClosedWindow, records: Sequence[RotationRecord], incidents: Sequence[Incident]
+) -> Iterator[str]:
+    """Yield sentences about the failures in the window, of which a repair leaves no trace on a NodePool."""
+    recent = [each for each in incidents if (each.resumed_at or each.at) >= window.opened]
+    if failed := sorted({title for each in recent for title in each.workloads}):
+        yield f"Workloads that failed after a rotation: {format_name_list(failed, _MAX_NAMES)}."
+    if ended := sum(each.resumed_at is not None for each in recent):
+        yield f"Halts that have ended: {ended}."
+    own = (each for each in records if each.policy == window.policy.name)
+    returns = [e for e in own if e.times.returned_at and e.times.ended_at >= window.opened]
+    for record in sorted(returns, key=lambda each: each.times.ended_at)[-_MAX_NAMES:]:
+        yield f"NodeClaim {record.node.node_claim}: {record.message}"
 
 
 def _count(window: ClosedWindow, records: Sequence[RotationRecord]) -> Counter[str]:
@@ -168,5 +195,5 @@ def _troubles(window: ClosedWindow) -> Iterator[str]:
         yield f"NodePools that keep a node after a return: {format_name_list(returned, _MAX_NAMES)}."
     if halted := [pool.name for pool in window.pools if halt_of(pool, window.policy)]:
         yield f"Halted NodePools: {format_name_list(halted, _MAX_NAMES)}."
-    if holds := [pool.hold for pool in window.pools if pool.hold is not None]:
-        yield holds[0].message
+    if held := [pool.name for pool in window.pools if pool.hold is not None]:
+        yield f"NodePools on hold: {format_name_list(held, _MAX_NAMES)}."

@@ -5,12 +5,14 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+from hooks.rotation.model.present import NO_STEP
 from hooks.rotation.model.writes import EmitEvent
 
 MAX_AGE: Final = timedelta(minutes=30)
 """How long something is news. An Event expires after an hour, and may then be created again."""
 _MAX_BODY_LENGTH: Final = 1800
 """Some chat services refuse more than 2,000 characters."""
+_MAX_STATE_LENGTH: Final = 800
 _MENTION_SIGNS: Final = str.maketrans({"@": "\uff20", "<": "\u2039", ">": "\u203a"})
 """Look-alikes of the signs with which chat services mention a person or a channel, or hide a link."""
 
@@ -31,8 +33,16 @@ def message_for(event: EmitEvent, cluster: str) -> Message | None:
         return None
     # A plain webhook may show only the body, so the body names the cluster too.
     lead = f"Cluster {cluster}: {notice.title}."
-    room = _MAX_BODY_LENGTH - len(lead) - len(notice.advice)
-    lines = (lead, event.note[: max(room, 0)], f"What to do: {notice.advice}")
+    state = ""
+    advice = notice.advice
+    present = notice.present
+    if present is not None:
+        state = " ".join((*present.describe_workloads(), *present.stops))[:_MAX_STATE_LENGTH]
+        if present.step != NO_STEP and not notice.keeps_advice:
+            advice = present.step.message
+    lines = [*filter(None, (lead, state)), f"What to do: {advice}"]
+    room = _MAX_BODY_LENGTH - sum(map(len, lines))
+    lines.append((notice.details or event.note)[: max(room, 0)])
     title = _as_text(f"[{cluster}] {notice.title}")
     return Message(event.reason, title, "\n".join(map(_as_text, lines)), event.warning)
 

@@ -6,19 +6,24 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 from queue import Full, Queue
-from threading import Lock, Thread
-from typing import Final
+from threading import Event, Lock, Thread
+from typing import Final, TypeAlias
 
 from structlog import get_logger
 
 from hooks.notify.messages import Message, message_for
-from hooks.notify.receivers import Receiver, ReceiverError, deliver, read_receivers
+from hooks.notify.receivers import PassingError, Receiver, ReceiverError, deliver, read_receivers
 from hooks.rotation.model.writes import EmitEvent
 from hooks.telemetry.notifications import NotificationMetrics
 
 MAX_QUEUED: Final = 100
 """The most messages that wait for one receiver. Further messages count as failed."""
+RETRY_DELAYS: Final = (5.0, 30.0, 120.0, 300.0)
+"""The seconds before each further attempt. Later messages wait, so that they arrive in order."""
+_MAX_RETRY_AGE: Final = 600.0
 SHUTDOWN_TIME_LIMIT: Final = 5.0
+_Delivery: TypeAlias = tuple[Receiver, Message | None, float]
+"""A receiver, its message, and the monotonic time at which the message was queued."""
 
 
 class Notifier:
@@ -32,7 +37,8 @@ class Notifier:
         self._cluster = cluster
         self._metrics = metrics
         self._lock = Lock()
-        self._queues: dict[int, Queue[tuple[Receiver, Message | None]]] = {}
+        self._closing = Event()
+        self._queues: dict[int, Queue[_Delivery]] = {}
 
     def check_receivers(self) -> None:
         """Report a missing file or an invalid URL now, and not in the night of the first message."""
@@ -46,6 +52,7 @@ class Notifier:
 
     def close(self) -> None:
         """Give the queued messages a few seconds, because the process is about to exit."""
+        self._closing.set()
         deadline = time.monotonic() + SHUTDOWN_TIME_LIMIT
         while time.monotonic() < deadline:
             with self._lock:
@@ -61,26 +68,26 @@ class Notifier:
             return
         for position, receiver in enumerate(receivers):
             try:
-                self._queue(position).put_nowait((receiver, message))
+                self._queue(position).put_nowait((receiver, message, time.monotonic()))
             except Full:
                 problem = f"{MAX_QUEUED} messages wait for the receiver in line {receiver.line}."
                 self._report_failure(message, problem)
 
-    def _queue(self, position: int) -> Queue[tuple[Receiver, Message | None]]:
+    def _queue(self, position: int) -> Queue[_Delivery]:
         with self._lock:
             if position not in self._queues:
                 queue = self._queues[position] = Queue(MAX_QUEUED)
                 Thread(target=self._work, args=[queue], daemon=True).start()
             return self._queues[position]
 
-    def _work(self, queue: Queue[tuple[Receiver, Message | None]]) -> None:
+    def _work(self, queue: Queue[_Delivery]) -> None:
         while True:
             self._send(*queue.get())
             queue.task_done()
 
-    def _send(self, receiver: Receiver, message: Message | None) -> None:
+    def _send(self, receiver: Receiver, message: Message | None, queued: float) -> None:
         try:
-            deliver(receiver, message)
+            self._deliver_with_retries(receiver, message, queued)
         except ReceiverError as error:
             self._report_failure(message, str(error))
             return
@@ -91,6 +98,22 @@ class Notifier:
         if message is not None:
             self._metrics.count(is_sent=True)
             get_logger().info("notification sent", reason=message.reason, line=receiver.line)
+
+    def _deliver_with_retries(
+        self, receiver: Receiver, message: Message | None, queued: float
+    ) -> None:
+        for delay in RETRY_DELAYS:
+            # Behind a receiver that stays down, the messages would arrive hours after they were true.
+            is_old = time.monotonic() - queued > _MAX_RETRY_AGE
+            if is_old or self._closing.is_set():
+                break
+            try:
+                deliver(receiver, message)
+            except PassingError:
+                self._closing.wait(delay)
+            else:
+                return
+        deliver(receiver, message)
 
     def _report_failure(self, message: Message | None, problem: str) -> None:
         self._metrics.count(is_sent=False)

@@ -1,7 +1,7 @@
 """Reads the file with the Apprise URLs, and sends a message to one of them.
 
 A URL usually contains a token. A receiver is therefore known only by its line in the file, and nothing that
-Apprise reports is passed on, apart from an HTTP status.
+Apprise reports is passed on, apart from an HTTP status and the kind of a TLS error.
 """
 
 from __future__ import annotations
@@ -15,6 +15,13 @@ from hooks.notify.messages import Message
 
 MAX_RECEIVERS: Final = 20
 _HTTP_STATUS: Final = re.compile(r"error=([1-5][0-9][0-9])\b")
+_TLS_ERROR: Final = re.compile(r"\[SSL: ([A-Z0-9_]+)\]")
+_CERTIFICATE_PROBLEM: Final = re.compile(
+    r"self.signed certificate|certificate has expired|unable to get local issuer certificate"
+    r"|(Hostname|IP address) mismatch"
+)
+_PASSING_STATUSES: Final = ("408", "429", "5")
+"""The beginnings of the HTTP statuses after which the same request may succeed."""
 
 
 class Receiver(NamedTuple):
@@ -26,6 +33,10 @@ class Receiver(NamedTuple):
 
 class ReceiverError(Exception):
     """A message cannot be sent. The text of the error contains no part of a URL."""
+
+
+class PassingError(ReceiverError):
+    """A message was not sent for a cause that may pass, such as a receiver that is restarting."""
 
 
 def read_receivers(file: Path) -> list[Receiver]:
@@ -52,6 +63,8 @@ def deliver(receiver: Receiver, message: Message | None) -> None:
 
     _keep_out_of_the_log("apprise")
     _keep_out_of_the_log("urllib3")
+    # Only at this level does Apprise report why a connection has failed.
+    logging.getLogger("apprise").setLevel(logging.DEBUG)
     asset = apprise.AppriseAsset(
         app_id="noderotation",
         app_desc="noderotation",
@@ -78,13 +91,33 @@ def deliver(receiver: Receiver, message: Message | None) -> None:
         message.title,
         apprise.NotifyType.WARNING if message.is_warning else apprise.NotifyType.INFO,
         body_format=apprise.NotifyFormat.TEXT,
+        log_level=logging.DEBUG,
     )
     if result:
         return
-    status = _HTTP_STATUS.search(" ".join(entry.message for entry in result.logs()))
-    if status is not None:
-        raise ReceiverError(f"The receiver in {where} responded with HTTP status {status[1]}.")
-    raise ReceiverError(
+    # Other debug lines repeat the message, which can quote any error of a Pod.
+    failures = (
+        entry.message
+        for entry in result.logs()
+        if entry.level != "DEBUG" or entry.message.startswith("Socket Exception")
+    )
+    raise _error_of(where, " ".join(failures))
+
+
+def _error_of(where: str, failures: str) -> ReceiverError:
+    """Return the error for a failed message, from what Apprise has logged about it."""
+    if tls := _TLS_ERROR.search(failures):
+        problem = _CERTIFICATE_PROBLEM.search(failures)
+        cause = tls[1] if problem is None else f"{tls[1]}: {problem[0]}"
+        kind = PassingError if problem is None else ReceiverError
+        return kind(
+            f"The TLS connection to the receiver in {where} has failed ({cause}). Check the URL's scheme"
+            " and port, and the receiver's certificate."
+        )
+    if status := _HTTP_STATUS.search(failures):
+        kind = PassingError if status[1].startswith(_PASSING_STATUSES) else ReceiverError
+        return kind(f"The receiver in {where} responded with HTTP status {status[1]}.")
+    return PassingError(
         f"The receiver in {where} cannot be reached, or has refused the message. Check the URL and the"
         " NetworkPolicies."
     )

@@ -39,6 +39,7 @@ from hooks.settings import Settings
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes, with_other_pools
 from hooks.sync.examined import ExaminedCache
 from hooks.sync.hold_queries import HoldQueries
+from hooks.sync.notices import with_present
 from hooks.sync.observe import observe_request
 from hooks.sync.resumes import Resumes
 from hooks.sync.superseded import SupersededRequests
@@ -96,11 +97,13 @@ class NodePoolSync:
         """Emit and announce the Events that exist only so that each notification is sent once."""
         if self.notifier is None:
             return
-        events = self.resumes.find(obs, ApiReader(api, self.settings.namespace))
+        reader = ApiReader(api, self.settings.namespace)
+        events = self.resumes.find(obs, reader)
         events += expiry_events(obs)
         recorder = EventRecorder(api, self.events)
         recorder.record_best_effort(events)
-        self.notifier.announce(event for event in events if event.name in recorder.counted)
+        created = (event for event in events if event.name in recorder.counted)
+        self.notifier.announce(with_present(created, obs, reader))
 
     def _sync_lanes(
         self, lanes: Sequence[Observation], api: Api, request_id: str, run_queries: RunQueries
@@ -196,7 +199,8 @@ class NodePoolSync:
             )
             self.metrics.count(obs.pool.name, decision, recorder.counted)
             if self.notifier is not None:
-                self.notifier.announce(e for e in decision.all_events if e.name in recorder.counted)
+                created = (e for e in decision.all_events if e.name in recorder.counted)
+                self.notifier.announce(with_present(created, obs, reader, decision))
         # If a safety check refused one of the writes, the response must change nothing.
         if refusal is not None:
             decision = replace(stop(obs, refusal), figures=decision.figures)

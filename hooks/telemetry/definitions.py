@@ -149,6 +149,12 @@ FAILED_WORKLOAD: Final = Metric(
     ("nodepool", "node", "returned_at", "workload_namespace", "workload", "urgency"),
     "For each workload that has failed in a move or a drain, 1 if it needs a person at once, otherwise 0.",
 )
+PRESENT: Final = Metric(
+    "noderotation_present_timestamp",
+    "gauge",
+    ("nodepool", "workloads", "stopped_by", "next_step"),
+    "While a halt or a failed workload pages, when the sentences in the labels were last true.",
+)
 REASON: Final = Metric(
     "noderotation_reason",
     "gauge",
@@ -290,6 +296,7 @@ HOOK_SERVER_METRICS: Final = (
     HALT_INFO,
     RETURN_INFO,
     FAILED_WORKLOAD,
+    PRESENT,
     REASON,
     COMPLETED,
     RETURNS,

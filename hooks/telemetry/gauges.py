@@ -14,6 +14,7 @@ from hooks.rotation.model.decision import PoolGauges, Trouble
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.parsed import Malformed, ParsedTime
+from hooks.rotation.model.present import Present
 from hooks.rotation.model.records import FailedRotations
 from hooks.rotation.state.halt import name_image, name_workloads
 from hooks.telemetry import definitions
@@ -21,6 +22,8 @@ from hooks.telemetry.definitions import Metric
 
 MAX_LABEL_LENGTH: Final = 512
 """The length at which a label value is cut. The values come from an annotation, which can hold any text."""
+_MAX_SENTENCES_LENGTH: Final = 1000
+"""The same for the present state. A step can name two images, whose IDs can be long paths."""
 
 
 def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
@@ -93,6 +96,16 @@ def trouble_labels_of(trouble: Trouble) -> tuple[str, ...]:
         trouble.urgency.value,
     )
     return tuple(value[:MAX_LABEL_LENGTH] for value in values)
+
+
+def present_labels_of(present: Present) -> tuple[str, ...]:
+    """Return the values of the labels of ``noderotation_present_timestamp`` that follow ``nodepool``."""
+    values = (
+        " ".join(present.describe_workloads()),
+        " ".join(present.stops) or "Only the nodes of the failed workloads wait.",
+        present.step.message,
+    )
+    return tuple(value[:_MAX_SENTENCES_LENGTH] for value in values)
 
 
 def _unix_timestamp(stamp: ParsedTime) -> float:

@@ -34,6 +34,7 @@ from hooks.telemetry.families import Labels, gauge_of, new_counter, new_histogra
 from hooks.telemetry.gauges import (
     gauge_values_of,
     halt_labels_of,
+    present_labels_of,
     return_labels_of,
     trouble_labels_of,
 )
@@ -282,4 +283,11 @@ def _gauge_families(pools: dict[str, _PoolState]) -> Iterator[Family]:
         for trouble in pool.figures.troubles
     }
     yield gauge_of(definitions.FAILED_WORKLOAD, troubles)
+    # The time lets an alert choose the replica that has had the latest sync.
+    presents: dict[Labels, float] = {
+        (name, *present_labels_of(pool.figures.present)): pool.figures.present.at.timestamp()
+        for name, pool in pools.items()
+        if pool.figures.present is not None
+    }
+    yield gauge_of(definitions.PRESENT, presents)
     yield gauge_of(definitions.REASON, {(name, reasons[name].value): 1.0 for name in reasons})

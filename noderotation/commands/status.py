@@ -22,6 +22,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
 from forecast.model.pool_status import PoolStatusReport, pool_status_of
+from forecast.model.present_status import present_status_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from hooks.rotation.checks.drain_blockers import join_first
@@ -62,6 +63,8 @@ def command(
     output: str,
 ) -> None:
     """Show the rotations in progress in each NodePool, or why no rotation starts.
+
+    If anything is wrong, the output begins with what is down, what stops rotations, and the next step.
 
     Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
     the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
@@ -188,5 +191,6 @@ def _statuses(
     for pool in shown:
         lives = nodes.get(pool.name, ())
         status = pool_status_of(fleet, pool, now, lives)
-        statuses.append(replace(status, failed=find_failed_nodes(states, lives)))
+        status = replace(status, failed=find_failed_nodes(states, lives))
+        statuses.append(replace(status, present=present_status_of(fleet, status, lives, now)))
     return statuses

@@ -26,6 +26,7 @@ from noderotation.output.failed_nodes import failed_fields
 from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
+from noderotation.output.present import present_fields
 from noderotation.output.rollout_json import progress_json
 
 JsonObject: TypeAlias = dict[str, object]
@@ -175,6 +176,7 @@ def status_json(
         "pools": [
             {
                 "nodePool": status.pool,
+                "present": present_fields(status.present),
                 "policy": None if status.policy is None else status.policy.name,
                 "windowOpen": status.window_open,
                 # If several rotations are in progress, "phase" and "nodeClaim" describe the first one.

@@ -16,7 +16,6 @@ from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.simulated_node import Attempt
 from forecast.wording import counted, roughly
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.move.wording import return_advice
 
 _DESCRIBED_REASONS: Final = frozenset(
     {Reason.MOVING_PODS, Reason.RETURNING, Reason.REPEATED_RETURNS, Reason.MOVE_NOT_PERMITTED}
@@ -70,7 +69,7 @@ def status_lines(status: PoolStatusReport) -> Iterator[str]:
     if status.safety.pool_wait is not None:
         yield status.safety.pool_wait.description
     if returned:
-        yield f"{return_advice(status.pool)}."
+        yield f"After a repair, `noderotation resume {status.pool}` skips the wait."
 
 
 def repeats_detail(status: PoolStatusReport) -> bool:

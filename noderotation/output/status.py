@@ -20,9 +20,9 @@ from forecast.wording import all_named, counted, local, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.state.halt import explain_halt
 from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
+from noderotation.output.present import present_lines
 from noderotation.output.rollout import finish_sentence, karpenter_sentence
 from noderotation.wrapping import fit_lines, terminal_width
 
@@ -33,7 +33,8 @@ _LEGEND: Final = (
     "LEFT counts the nodes to rotate. DONE estimates when the last rotation ends.",
 )
 _NOTES: Final = {
-    Reason.NO_POLICY: "No RotationPolicy applies. Run `noderotation suggest` to get one."
+    Reason.NO_POLICY: "No RotationPolicy applies. Run `noderotation suggest` to get one.",
+    Reason.ON_HOLD: "The forecast assumes that the hold lasts.",
 }
 _MAX_LISTED: Final = 10
 _MAX_SKIPPED_AMONG_POOLS: Final = 2
@@ -49,7 +50,7 @@ def status_text(
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
-    whatever blocks rotations. Halted NodePools are described above the table.
+    whatever blocks rotations. If anything is wrong, the present state and the next step come first.
     """
     header = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
     rows = [
@@ -64,15 +65,19 @@ def status_text(
         for status in pools
     ]
     lines = table_lines(header, rows) or ["There are no NodePools."]
-    summary = [*_failure_sentences(pools), *_pause_sentences(pools), *_progress_sentences(pools)]
+    summary = [*_failure_sentences(pools), *_progress_sentences(pools)]
     requested = {each.claim.name: each for s in pools if s.request for each in s.request.left}
     drifted = {claim.name for each in drift for claim in each.claims if claim.drifted}
     # The progress of a request already says what happens to its nodes.
     if unblocked(requested.values()) and drifted <= requested.keys():
         drift = [each for each in drift if each.budgets.problem]
+    # So do the lines about a trial, which replaces a Drifted node in spite of the halt.
+    on_trial = {each.pool for each in pools if each.safety.halt and each.safety.halt.trial}
+    drift = [each for each in drift if each.pool.name not in on_trial or each.budgets.problem]
     head = [line for text in summary for line in _wrap_text(text, "")] + _drift_lines(drift)
-    blocks = (head, lines, list(_detail_lines(pools, now)))
-    lines = [*_halt_lines(pools), *(line for block in blocks if block for line in (*block, ""))]
+    opening = present_lines({each.pool: each.present for each in pools}, now, _screen())
+    blocks = (opening, head, lines, list(_detail_lines(pools, now)))
+    lines = [line for block in blocks if block for line in (*block, "")]
     foot = [line for note in notes for line in _wrap_text(f"note: {note}", "")]
     if any(s.policy for s in pools) and len(lines) + len(_LEGEND) + len(foot) <= SCREEN_HEIGHT:
         lines += _LEGEND
@@ -81,19 +86,8 @@ def status_text(
 
 def _failure_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
     failed = [node for status in pools for node in status.failed]
-    yield from (node.last.cause for node in failed if node.last.has_outage)
     if failed:
         yield f"{failed_nodes.headline(failed)} DONE assumes that a retry succeeds."
-
-
-def _pause_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
-    by_end = defaultdict(list)
-    for status in pools:
-        if status.paused_until is not None:
-            by_end[local(status.paused_until, UTC)].append(status.pool)
-    for end, names in by_end.items():
-        where = "" if len(names) == len(pools) else f" in {all_named('NodePool', names)}"
-        yield f"Rotations{where} are paused until {end}."
 
 
 def _progress_sentences(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
@@ -153,30 +147,6 @@ def _drift_lines(drift: Sequence[DriftOutlook]) -> list[str]:
     return [line for text in texts if text for line in _wrap_text(text, "")]
 
 
-def _halt_lines(pools: Sequence[PoolStatusReport]) -> Iterator[str]:
-    for status in pools:
-        if status.safety.halt is not None:
-            yield from _wrap_text(f'HALTED: NodePool "{status.pool}"', "")
-            # The command gets a line of its own, so that it can be copied.
-            yield from _wrap_text(explain_halt(status.safety.halt), "  ")
-            yield f"    noderotation resume {printable(status.pool)}"
-            yield ""
-
-
-def _next_step(pool: PoolStatusReport) -> str:
-    """Return what the user can do, for the reasons whose detail does not say it."""
-    if pool.reason is Reason.SUSPENDED and pool.policy is not None and pool.policy.suspend:
-        return "To continue, set spec.suspend to false."
-    if pool.reason is Reason.MOVED_PODS_FAILING:
-        return causes.advice_for(Cause(pool.reason), pool.pool)
-    if pool.reason is Reason.ON_HOLD:
-        return (
-            "End the incident, or correct the query. Until then, no node is rotated, even on its last"
-            " chance. The forecast assumes that the hold lasts."
-        )
-    return ""
-
-
 def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> Iterator[str]:
     if is_only_pool and pool.policy is not None:
         state = "A window is open now." if pool.window_open else "No window is open now."
@@ -192,14 +162,16 @@ def _details(pool: PoolStatusReport, now: datetime, *, is_only_pool: bool) -> It
     yield from words.ahead_lines(pool)
     yield from words.safety_lines(pool, now)
     skipped = pool.safety.skipped
-    is_repeated = pool.reason is Reason.HALTED or (
+    is_repeated = pool.reason in {Reason.HALTED, Reason.ON_HOLD} or (
         skipped and traits.harm and pool.reason is not Reason.HEALTH_UNKNOWN
     )
     if pool.detail and traits.detail is Detail.NAME:
         cause = causes.as_sentence(f"{traits.meaning}: {pool.detail}")
         yield f"{cause} {causes.advice(pool.reason)}"
     elif pool.detail and not is_repeated and not move_first.repeats_detail(pool):
-        yield f"{with_period(pool.detail)} {_next_step(pool)}".rstrip()
+        yield with_period(pool.detail)
+    if pool.reason is Reason.MOVED_PODS_FAILING:
+        yield causes.advice_for(Cause(pool.reason), pool.pool)
     skips = [words.skipped(node, now, UTC) for node in skipped]
     if is_only_pool or len(skips) <= _MAX_SKIPPED_AMONG_POOLS + 1:
         yield from _shortened(skips, "skipped node")
@@ -242,4 +214,8 @@ def _format_done(status: PoolStatusReport, now: datetime) -> str:
 
 
 def _wrap_text(text: str, indent: str) -> list[str]:
-    return Screen(min(terminal_width(), _STATUS_WIDTH)).wrap(text, indent, indent + "  ")
+    return _screen().wrap(text, indent, indent + "  ")
+
+
+def _screen() -> Screen:
+    return Screen(min(terminal_width(), _STATUS_WIDTH))

@@ -35,7 +35,7 @@ from hooks.rotation.policy.template_advice import with_template_warning
 from hooks.rotation.policy.unrotatable import RETIRED_ADVICE, STRANDED_ADVICE, is_retired
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, day_names, format_clock
 from hooks.rotation.policy.zones import load_zone
-from hooks.rotation.state.halt import name_workloads
+from hooks.rotation.state.halt import describe_origin, name_workloads
 from noderotation.output import failed_nodes, move_first
 
 EXPIRED, FALLBACK, DRIFT, STAYS = "expired", "fallback", "drift", "stays"
@@ -464,9 +464,13 @@ def _describe_successor(flight: ActiveRotation) -> str:
 def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
     """Yield a line for each pending verification, broken workload and return, and for other failures."""
     yield from move_first.status_lines(pool)
-    if pool.safety.halt is not None and pool.safety.halt.trial:
-        yield describe_trial(pool.safety.halt)
-    yield from map(describe_broken, pool.safety.broken)
+    halt = pool.safety.halt
+    if halt is None:
+        yield from map(describe_broken, pool.safety.broken)
+    else:
+        yield f"How the halt began: {describe_origin(halt)}"
+        if halt.trial:
+            yield describe_trial(halt)
     for verification in pool.safety.verifications:
         yield _describe_verification(verification, now)
     if pool.safety.drift_loop is not None:

@@ -233,15 +233,17 @@ def test_no_time_is_promised_without_the_permission_to_list_nodes(
     assert UNCHECKED in told["obstacles"][0]
 
 
-def test_a_request_for_a_halted_pool_says_once_how_to_resume(server: StandIn, run: Run) -> None:
+def test_a_request_for_a_halted_pool_says_once_where_the_next_step_is(
+    server: StandIn, run: Run
+) -> None:
     _govern(server)
     failure = {"count": 1, "at": BEFORE, "move": {"claim": "api-0", "started": BEFORE}}
     server.put(POOLS, pool("api", ours(verification_failed=json.dumps(failure))))
     told = json.loads(run("rotate", "--claim", "api-1", "--output", "json").stdout)
     (obstacle,) = told["obstacles"]
     assert told["doneBy"] is None
-    assert obstacle.startswith("Rotations are halted. After NodeClaim api-0 was rotated")
-    assert "noderotation resume api" in obstacle
+    assert obstacle.startswith("Rotations are halted. Run `noderotation status api`")
+    assert "After NodeClaim api-0 was rotated" in obstacle
 
 
 def test_an_estimate_needs_no_permission_to_list_deployments(server: StandIn, run: Run) -> None:

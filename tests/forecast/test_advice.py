@@ -243,7 +243,7 @@ def test_a_hold_gives_a_next_step_and_says_that_the_forecast_assumes_it_lasts() 
     holding = policy(safety={"holdWhile": [{"name": "alerts", "query": "ALERTS"}]})
     world = holding, pool(marks=ours(hold=json.dumps(hold))), node("a", "300h")
     assert "Forecasts assume that this hold lasts." in said("plan", *world)
-    assert "End the incident, or correct the query." in said("status", *world)
+    assert "Next step: End the incident that this series shows" in said("status", *world)
 
 
 def scaled(fewest: int, **limit: object) -> list[Object]:

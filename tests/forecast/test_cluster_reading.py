@@ -239,6 +239,7 @@ def test_every_read_of_the_rotation_logic_is_recorded() -> None:
         "pools",
         "placeholder",
         "placeholder_rejection",
+        "eviction_denial",
         "move_refusals",
         "pod_events",
         "services",

@@ -201,7 +201,7 @@ def test_a_move_whose_successor_is_being_deleted_has_failed() -> None:
         pod("api", "b"),
     )
     text = prose("status", *world)
-    assert text.startswith("No Pod of ReplicaSet shop/web-5d8 is Ready now.")
+    assert text.startswith("Down now: ReplicaSet shop/web-5d8.")
     assert "NodeClaim new, is being deleted" in text
     assert "No successor has been found" not in text
     assert "no further workload will go down" in prose("plan", *world)

@@ -85,7 +85,9 @@ def test_a_blamed_revision_stops_all_nodes_until_their_last_window(
     assert (shown["reason"], shown["waitAfterReturns"]["awaitsNewRevision"]) == (reason, True)
     assert {each["nextAttemptAt"] for each in shown["returns"]} == {at(last_window)}
     text = prose("status", *world)
-    assert (text.count("ami-bad"), text.count("noderotation resume api")) == (1, 1)
+    opening, _, details = text.partition("POOL PHASE")
+    assert (opening.count("ami-bad"), opening.count("noderotation resume api")) == (1, 0)
+    assert (details.count("ami-bad"), details.count("noderotation resume api")) == (1, 1)
     assert planned(*world)["rotations"][0]["start"] == at(last_window)
     for flags in ("--all", "-o json", "-o html"):
         assert "whose image is ami-bad" in prose(f"plan --for 3d {flags}", *world)

@@ -180,8 +180,8 @@ def test_pods_that_wait_for_a_starting_node_recover_when_it_is_ready() -> None:
 def test_a_halt_is_reported_above_the_table() -> None:
     printed = run("status", policy(), HALTED, A).stdout.partition("\n\nNodePool")[0]
     halt, table = printed.split("\n\n")
-    assert halt.startswith('HALTED: NodePool "api"\n  Rotations are halted. After NodeClaim z was')
-    assert halt.endswith("To end the halt now, run\n    noderotation resume api")
+    assert "\nStopped: Rotations are halted, because" in halt
+    assert "\nNext step: Pin the image 'ami-good'" in halt
     assert table.splitlines()[1] == "api   Idle   Halted  unknown  1     unknown"
 
 

@@ -360,7 +360,7 @@ def test_status_says_each_thing_once_on_one_screen() -> None:
         imaged("kept", of="db", marks=due | KEPT),
     ]
     text = run("status", policy(), *pools, *nodes, pod("db", "b"), budget("db")).stdout
-    assert text.startswith("Rotations are paused until Mon 2026-11-02 01:00 UTC.")
+    assert text.splitlines()[1] == "Stopped: Rotations are paused until Mon 2026-11-02 01:00 UTC."
     assert "Mon 02:15 (1 blocked)" in text
     assert (text.count("do-not-disrupt"), "Drifted" in text, text.count("\n") < 24) == (
         1,

@@ -244,7 +244,7 @@ FAILURE = FailedRotations(
     deadline=NOW + 44 * 60 * MINUTE,
 )
 HALTED = pool(marks=ours(verification_failed=to_annotation(FAILURE)))
-FACTS = ("ReplicaSet shop/web-5d8", "ami-bad", "ami-good", at("44h"), "noderotation resume api")
+FACTS = ("ReplicaSet shop/web-5d8", "ami-bad", "ami-good", at("44h"), "noderotation status api")
 
 
 def test_a_halted_pool_rotates_nothing_and_the_plan_says_why() -> None:
@@ -324,9 +324,9 @@ def test_the_status_says_how_to_continue_while_a_moved_pod_fails() -> None:
 def test_the_status_begins_with_the_halted_pool_even_if_it_is_also_suspended() -> None:
     world = (policy(suspend=True), pool("aaa"), HALTED, A)
     above_table = run("status", *world).stdout.partition("\nPOOL")[0]
-    assert above_table.startswith('HALTED: NodePool "api"\n')
-    assert above_table.endswith("run\n    noderotation resume api\n")
-    assert [fact for fact in FACTS if fact not in " ".join(above_table.split())] == []
+    assert above_table.splitlines()[1].startswith("Stopped: NodePool api: Rotations are halted")
+    facts = (*FACTS[:3], "Tue 2026-11-03 20:00 UTC", "is suspended", "for NodePool api: Pin")
+    assert [fact for fact in facts if fact not in " ".join(above_table.split())] == []
     halt = status(*world)["halt"]
     assert halt.pop("message").startswith("Rotations are halted.")
     assert halt == {
@@ -472,7 +472,7 @@ def test_recreate_continues_once_a_newer_node_has_registered(since: str, rotatio
 @pytest.mark.parametrize("output", ["text", "json"])
 def test_the_advice_for_a_halt_names_the_pool(output: str) -> None:
     text = run(f"plan --all --for 3d --output {output}", policy(), HALTED, A).stdout
-    assert "Fix the cause of the failure, or run `noderotation resume api`." in text
+    assert "Run `noderotation status api` to see what is down now, and the next step." in text
 
 
 def test_the_status_quotes_why_the_last_attempt_got_no_node() -> None:

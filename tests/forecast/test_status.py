@@ -33,7 +33,11 @@ def test_many_skipped_nodes_are_listed_only_for_a_single_pool() -> None:
 
 def test_a_pool_that_waits_for_its_window() -> None:
     nodes = (node("a", "20h"), node("b", "21h"), node("c", "22h", marks=KEPT), node("d", "300h"))
-    assert status(policy(), pool(), *nodes) == {
+    shown = status(policy(), pool(), *nodes)
+    present = shown.pop("present")
+    assert present["stoppedBy"][0].startswith("NodeClaim c expires on Mon 2026-11-02 22:00 UTC")
+    assert "kubectl annotate node c karpenter.sh/do-not-disrupt-" in present["nextStep"]["message"]
+    assert shown == {
         "nodePool": "api",
         "policy": "nightly",
         "windowOpen": False,
@@ -97,7 +101,7 @@ def test_a_long_name_gets_its_own_line_of_80_columns(monkeypatch: pytest.MonkeyP
         "status", policy(), pool(), pool(name), node("a", "1h", of=name)
     ).stdout.splitlines()
     assert max(map(len, lines)) <= 80
-    assert (lines[2], lines[3].split()[0]) == (name, "Idle")
+    assert lines[lines.index(name) + 1].split()[0] == "Idle"
 
 
 def test_a_pool_that_is_not_there() -> None:

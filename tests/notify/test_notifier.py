@@ -5,14 +5,18 @@ from __future__ import annotations
 import json
 import logging
 import pickle
+import ssl
 import subprocess
 import sys
+from base64 import b64decode
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 import requests
+import trustme
 from structlog.testing import capture_logs
 
 from hooks.notify import notifier as notifier_module
@@ -60,7 +64,7 @@ def test_each_receiver_gets_the_message_as_text(tmp_path: Path) -> None:
     (message,) = first.messages
     assert second.messages == [message]
     assert (message["title"], message["type"]) == ("[prod] A title", "warning")
-    lead, note, advice = message["message"].split("\n")
+    lead, advice, note = message["message"].split("\n")
     assert (lead, advice) == ("Cluster prod: A title.", "What to do: Fix it.")
     assert note.isprintable()
     assert not set(note) & set("@<>")
@@ -136,6 +140,44 @@ def test_a_failure_is_counted_and_logged_without_the_url(
     assert counts(metrics) == (0, 1)
 
 
+@pytest.mark.parametrize(
+    ("statuses", "outcome"),
+    [([503, 429, 200], (1, 0)), ([500, 502, 503], (0, 1)), ([404], (0, 1))],
+)
+def test_a_message_is_sent_again_if_the_failure_may_pass(
+    tmp_path: Path, statuses: list[int], outcome: tuple[int, int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(notifier_module, "RETRY_DELAYS", (0.01, 0.01))
+    with Loopback(status=iter(statuses).__next__) as receiver:
+        notifier, metrics = notifier_of(tmp_path, f"json://{receiver.address}")
+        notifier.announce([replace(EVENT, note="Failed: error=403 [SSL: OF_A_POD]")])
+        wait_until("the message is counted", lambda: any(counts(metrics)), 120, 0.01)
+    assert (len(receiver.received), counts(metrics)) == (len(statuses), outcome)
+
+
+def test_a_tls_error_is_named_without_the_url(tmp_path: Path) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    trustme.CA().issue_cert("127.0.0.1").configure_cert(context)
+    with Loopback(tls=context) as receiver, capture_logs() as lines:
+        notifier, _ = notifier_of(tmp_path, f"jsons://{receiver.address}/{TOKEN}")
+        notifier.announce([EVENT])
+        notifier.close()
+    (line,) = lines
+    assert "(CERTIFICATE_VERIFY_FAILED: unable to get local issuer certificate)" in line["problem"]
+    assert [secret for secret in (TOKEN, "127.0.0.1") if secret in str(lines)] == []
+
+
+def test_a_percent_encoded_password_arrives_as_it_is_meant(tmp_path: Path) -> None:
+    password = "a@b:c/d#e?f%g&h+i, j"  # noqa: S105
+    with Loopback() as receiver:
+        url = f"json://me:{quote(password, safe='')}@{receiver.address}"
+        notifier, _ = notifier_of(tmp_path, url)
+        notifier.announce([EVENT])
+        notifier.close()
+    sent = receiver.received[0].headers["Authorization"].removeprefix("Basic ")
+    assert b64decode(sent).decode() == f"me:{password}"
+
+
 def test_no_library_logs_a_url(tmp_path: Path) -> None:
     seen: list[logging.LogRecord] = []
     handler = logging.Handler()
@@ -143,7 +185,7 @@ def test_no_library_logs_a_url(tmp_path: Path) -> None:
     logging.root.addHandler(handler)
     try:
         # urllib3 logs the URL of a response whose headers are malformed.
-        with Loopback(b"no", 500, headers={"Bad Header\r\nX": "1"}) as receiver:
+        with Loopback(b"no", 400, headers={"Bad Header\r\nX": "1"}) as receiver:
             notifier, _ = notifier_of(tmp_path, f"json://{receiver.address}/{TOKEN}")
             notifier.announce([EVENT])
             notifier.close()

@@ -98,9 +98,9 @@ TIMED_OUT = Fired(
     "GracefulDrainTimeout",
     "The replacement Pod of a single-replica Deployment was not ready in time.",
     "Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the"
-    " last hour, 1 of these rollouts timed out. Unless a PodDisruptionBudget protects the old Pod, it"
-    " is evicted without a ready"
-    " replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A"
+    " last hour, 1 of these rollouts timed out. A move of the strategy MoveFirst keeps the old Pod. In any"
+    " other drain, that Pod is evicted unless a PodDisruptionBudget protects it,"
+    " so the Deployment may be down. To find the Deployments, run `kubectl get events -A"
     " --field-selector reason=GracefulDrainTimeout`.",
     labels={},
 )
@@ -178,8 +178,9 @@ def test_a_failed_notification_fires_for_an_hour(tmp_path: Path, minute: int) ->
     fired = Fired(
         "NodeRotationNotificationFailed",
         "noderotation could not send a notification.",
-        "In the last hour, the hook server could not send a notification, or found an invalid URL. The"
-        ' message is not sent again. The log line "notification failed" gives the cause.',
+        "In the last hour, the hook server could not send a notification, or found an invalid URL. It"
+        ' has given up on that message. For the cause, look for "notification failed" in `kubectl logs'
+        " -n node-rotation-system -l app.kubernetes.io/component=hooks --tail=-1`.",
         {},
     )
     judged(tmp_path, story, {minute + 2: [fired], minute + 65: []})

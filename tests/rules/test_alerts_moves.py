@@ -14,7 +14,7 @@ from hooks.rotation.reports.events import FAILURE
 from tests.rules.alerting import AT_REST, DUE, HOUR, IN_WINDOW, Fired, begun, ended, judged, shown
 from tests.rules.promtool import POOL
 from tests.rules.test_alerts_counted import FAILED
-from tests.telemetry.halts import RETURN, TROUBLE
+from tests.telemetry.halts import PRESENT, RETURN, TROUBLE
 
 NOT_PERMITTED = Fired(
     "NodeRotationMoveNotPermitted",
@@ -28,8 +28,8 @@ DEADLINE_NEAR = Fired(
     "A node of NodePool api is about to expire and is not being rotated.",
     "A node of NodePool api reaches its expireAfter in 1h 0m 0s, and no rotation is making progress."
     " When the node expires, Karpenter deletes it"
-    " without provisioning a successor first, even outside a maintenance window. To see why no rotation"
-    " starts, run `noderotation status api`.",
+    " without provisioning a successor first, even outside a maintenance window. Next step: run"
+    " `noderotation status api`, which names the node, the obstacle and how to remove it.",
 )
 MOVING = replace(IN_WINDOW, in_progress=1)
 
@@ -50,9 +50,8 @@ def returned(why: str, at: str = "2026-11-29T19:30:00Z") -> Fired:
     return Fired(
         "NodeRotationMoveReturned",
         "A move in NodePool api went back, and the cause cannot wait.",
-        f"{why}noderotation keeps Node {RETURN.node} of NodePool api. The move went back at {at}. Node"
-        f" expiry: 2026-12-02T03:00:00Z. {RETURN.cause} Fix the cause. noderotation then tries again by"
-        " itself.",
+        f"For details, run `noderotation status api`. {why}noderotation keeps Node {RETURN.node} of NodePool"
+        f" api. The move went back at {at}. Node expiry: 2026-12-02T03:00:00Z. {RETURN.cause}",
         {"nodepool": POOL, "node": RETURN.node, "returned_at": "2026-11-29T19:30:00Z"},
     )
 
@@ -94,6 +93,13 @@ def test_a_return_pages_once_and_only_while_it_is_urgent(
     judged(tmp_path, story, expected)
 
 
+def test_the_page_of_a_return_begins_with_what_is_down(tmp_path: Path) -> None:
+    story, *_ = begun(replace(kept(Urgency.REVISION_AT_FAULT), present=PRESENT))
+    page = returned("Deployment shop/web fails on the new image or template. ")
+    present = "Down now: StatefulSet shop/db. Rotations are halted. Next step: Pin the image. "
+    judged(tmp_path, story, {20: [WARNING, replace(page, description=present + page.description)]})
+
+
 def test_each_return_of_an_older_replica_pages(tmp_path: Path) -> None:
     story, *_ = begun(replace(AT_REST, returns=(RETURN,)))
     judged(tmp_path, story, {20: [returned("")]})
@@ -101,12 +107,12 @@ def test_each_return_of_an_older_replica_pages(tmp_path: Path) -> None:
 
 def test_a_workload_that_stays_down_after_a_drain_pages(tmp_path: Path) -> None:
     down = replace(AT_REST, troubles=(TROUBLE._replace(node="", urgency=Urgency.WORKLOAD_DOWN),))
-    story, *_ = begun(down)
+    story, *_ = begun(replace(down, present=PRESENT))
     page = Fired(
         "NodeRotationWorkloadDown",
         "Deployment shop/web is down after a rotation.",
-        "Deployment shop/web has not recovered from a rotation in NodePool api, and has no working Pod."
-        " Check why: `kubectl describe pods -n shop`.",
+        "Deployment shop/web has no working Pod, after a rotation in NodePool api. Next step: Pin the image."
+        " For details, run `noderotation status api`, or `kubectl describe pods -n shop`.",
         WORKLOAD,
     )
     judged(tmp_path, story, {14: [WARNING], 15: [WARNING, page]})

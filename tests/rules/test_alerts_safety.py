@@ -10,6 +10,7 @@ import pytest
 
 from hooks import names
 from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.present import Action, NextStep
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.events import NOT_COUNTED
 from hooks.rotation.reports.missed_windows import LAST_WINDOW
@@ -26,21 +27,16 @@ from tests.rules.alerting import (
     shown,
 )
 from tests.rules.test_alerts_waiting import stalled
-from tests.telemetry.halts import HALT
+from tests.telemetry.halts import HALT, PRESENT
 
 
-def halted(deadline: str = "2026-12-02T03:00:00Z") -> Fired:
+def halted(deadline: str = "2026-12-02T03:00:00Z", present: str = "") -> Fired:
     return Fired(
         "NodeRotationHalted",
-        "NodePool api is not rotated, because workloads or a new node are unhealthy.",
-        "noderotation has stopped rotating nodes in NodePool api, because workloads"
-        " did not become Ready again after a drain, or the new node turned NotReady."
-        " Affected workloads: Deployment shop/web,"
-        " StatefulSet shop/db. The new node image is ami-bad, and the last good image is ami-good. Next"
-        f" node expiry: {deadline}. Karpenter still replaces expired nodes and scales up with the new"
-        " image. Check why the workloads are not Ready. If the image is the cause, pin"
-        " the last good image in the node class"
-        " to let noderotation replace the failed node.",
+        "NodePool api is halted, because workloads or a new node have failed.",
+        f"{present}For details, run `noderotation status api`. When the halt began, the failed workloads"
+        " were Deployment shop/web, StatefulSet shop/db, the new image was ami-bad, and the last good image"
+        f" was ami-good. Next node expiry: {deadline}.",
     )
 
 
@@ -94,6 +90,20 @@ def test_a_state_that_one_replica_has_seen_fires_while_it_lasts(
     shown(story, AT_REST)
     story.minutes(10)
     judged(tmp_path, story, {29 + after: [], 30 + after: [fired], 59: [fired], 60: []})
+
+
+def test_a_page_begins_with_what_the_replica_with_the_latest_sync_has_seen(tmp_path: Path) -> None:
+    story, _, second = begun(replace(AT_REST, halt=HALT, present=PRESENT))
+    step = NextStep(Action.WAIT, "Wait:", "noderotation status api --watch")
+    later = replace(PRESENT, at=PRESENT.at + timedelta(minutes=30), workloads=(), step=step)
+    second.pass_over(replace(AT_REST, halt=HALT, present=later))
+    story.minutes(5)
+    before = "Down now: StatefulSet shop/db. Rotations are halted. Next step: Pin the image. "
+    after = (
+        "Down now: nothing that a rotation has affected. Rotations are halted. Next step: Wait:"
+        " `noderotation status api --watch`. "
+    )
+    judged(tmp_path, story, {29: [halted(present=before)], 31: [halted(present=after)]})
 
 
 def test_replicas_that_disagree_on_the_first_deadline_fire_one_alert(tmp_path: Path) -> None:

@@ -51,8 +51,8 @@ STATES = [
             "A node of NodePool api reaches its expireAfter in 1h 16m 0s, and no rotation is making"
             " progress. When the node expires,"
             " Karpenter deletes it without provisioning a successor first,"
-            " even outside a maintenance window. To"
-            " see why no rotation starts, run `noderotation status api`.",
+            " even outside a maintenance window. Next step: run"
+            " `noderotation status api`, which names the node, the obstacle and how to remove it.",
         ),
     ),
     (
@@ -152,9 +152,10 @@ def test_calls_that_all_fail_are_told(tmp_path: Path) -> None:
 UNATTENDED = Fired(
     "NodeRotationUnattended",
     "noderotation stopped working during a rotation in NodePool api.",
-    "A node of NodePool api was being rotated when noderotation's server stopped reconciling"
+    "Down now: unknown."
+    " A node of NodePool api was being rotated when noderotation's server stopped reconciling"
     " NodePools, or when Prometheus stopped scraping it. Nothing checks whether the evicted workloads"
-    " recover. First check whether Pods fail on the new node: `kubectl get pods -A -o wide`.",
+    " recover. Next step: check whether Pods fail on the new node: `kubectl get pods -A -o wide`.",
 )
 
 

@@ -28,7 +28,7 @@ class Loopback:
     def __init__(
         self,
         body: bytes | Callable[[], bytes] = b"ok",
-        status: int = 200,
+        status: int | Callable[[], int] = 200,
         *,
         headers: dict[str, str] | None = None,
         hangs: bool = False,
@@ -46,7 +46,7 @@ class Loopback:
                     owner._closed.wait()
                     return
                 content = body() if callable(body) else body
-                self.send_response(status)
+                self.send_response(status() if callable(status) else status)
                 for name, value in {"Content-Length": len(content), **(headers or {})}.items():
                     self.send_header(name, str(value))
                 with suppress(ConnectionError):

@@ -51,8 +51,8 @@ def test_a_return_has_its_own_condition_which_keeps_its_transition_time() -> Non
         "status": "True",
         "reason": "MoveReturned",
         "message": "NodePool api: The move off Node ip-10-0-2-34 went back at 2026-11-29T19:30:00Z."
-        f" {RETURN.cause} Karpenter expires that Node at 2026-12-02T03:00:00Z. Fix the cause."
-        " noderotation then tries again by itself.",
+        " Run `noderotation status api` to see what is down now, and the next step."
+        f" {RETURN.cause} Karpenter expires that Node at 2026-12-02T03:00:00Z.",
         "lastTransitionTime": "2026-11-29T20:00:00Z",
     }
     assert status(returns(RETURN), shown=first, at=NOW + timedelta(minutes=5)) == first
@@ -68,17 +68,16 @@ def test_several_returns_end_the_window_and_the_node_that_expires_first_is_descr
     found = status(annotations)
     message = found["conditions"][1]["message"]
     assert (found["heldBy"], found["pools"][0]["returnedNodes"]) == ("repeatedReturns", 2)
-    assert "ip-10-0-2-34 went back at 2026-11-29T19:30:00Z. xxx" in message
-    assert message.endswith(
-        "2 Nodes went back. Fix the cause. noderotation then tries again by itself."
-    )
+    assert "ip-10-0-2-34 went back at 2026-11-29T19:30:00Z. Run" in message
+    assert "next step. xxx" in message
+    assert message.endswith("2 Nodes went back.")
     assert len(message) < MAX_MESSAGE_LENGTH
     assert "heldBy" not in status(annotations, at=NOW + timedelta(hours=3))
 
 
 def test_what_a_return_does_not_record_is_left_out() -> None:
     found = status(returns(replace(RETURN, cause="", expires=None)))
-    assert "19:30:00Z. Fix the cause" in found["conditions"][1]["message"]
+    assert found["conditions"][1]["message"].endswith("what is down now, and the next step.")
 
 
 @pytest.mark.parametrize(

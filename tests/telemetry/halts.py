@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import Return
+from hooks.rotation.model.present import Action, Condition, NextStep, Present, WorkloadState
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 
 HALT = FailedRotations(
@@ -31,3 +32,9 @@ RETURN = Return(
     expires=datetime(2026, 12, 2, 3, tzinfo=UTC),
 )
 TROUBLE = Trouble(RETURN.node, Workload("shop", "Deployment", "web"), Urgency.NONE, RETURN.at)
+PRESENT = Present(
+    HALT.at,
+    (WorkloadState(HALT.move.workloads[1], Condition.DOWN),),
+    ("Rotations are halted.",),
+    NextStep(Action.PIN_IMAGE, "Pin the image."),
+)

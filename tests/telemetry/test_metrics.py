@@ -30,7 +30,7 @@ from hooks.telemetry.drain_metrics import RolloutMetrics
 from hooks.telemetry.gauges import MAX_LABEL_LENGTH, gauge_values_of
 from hooks.telemetry.metrics import Metrics
 from hooks.telemetry.notifications import NotificationMetrics
-from tests.telemetry.halts import HALT, RETURN, TROUBLE
+from tests.telemetry.halts import HALT, PRESENT, RETURN, TROUBLE
 
 NOW = datetime(2026, 11, 29, 20, tzinfo=UTC)
 WHOLE = PoolGauges(
@@ -59,6 +59,7 @@ WHOLE = PoolGauges(
     max_age=timedelta(hours=3),
     oldest_age=timedelta(hours=2),
     halt=HALT,
+    present=PRESENT,
     returns=(RETURN,),
     troubles=(TROUBLE,),
     long_hold=True,

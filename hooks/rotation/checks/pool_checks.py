@@ -95,10 +95,7 @@ def _halt_blocker(situation: PoolSituation, claim: str | None) -> StartBlocker |
     failures = halt_of(situation.pool, situation.policy)
     if failures is None or (failures.trial and claim == failures.trial):
         return None
-    why = (
-        "workloads or the new node were unhealthy after an earlier rotation (to continue, fix the cause,"
-        f" or run `noderotation resume {pool}`)"
-    )
+    why = f"the NodePool was halted after an earlier rotation (see `noderotation status {pool}`)"
     detail = describe_halt(pool, failures)
     return StartBlocker(Reason.HALTED, detail=detail, held_by=HeldBy("halted", why))
 

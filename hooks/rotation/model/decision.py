@@ -17,6 +17,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.moves import MoveState, Return
 from hooks.rotation.model.parsed import ParsedTime
+from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.writes import EmitEvent, Write
@@ -176,6 +177,8 @@ class PoolGauges:
     returns: tuple[Return, ...] = ()
     """The latest return of each node whose move went back, and that has not been rotated since."""
     troubles: tuple[Trouble, ...] = ()
+    present: Present | None = None
+    """What the critical alerts begin with, or None if no halt or failed workload causes one."""
     long_hold: bool = False
     """Whether a hold has lasted for a whole maintenance window, or for a day."""
     soaking_moves: int = 0

@@ -147,6 +147,9 @@ class Reader(Protocol):
         stops. Return False if the webhook is not installed.
         """
 
+    def eviction_denial(self, pod: Pod) -> str:
+        """Return why the API server denies a dry run of the Pod's eviction, or "" if it does not."""
+
     def move_refusals(self, node: str) -> MoveRefusals:
         """Return how the API server responds to dry runs of an eviction and of a taint on the named Node."""
 
@@ -179,6 +182,7 @@ class CachingReader:
         self.volume_limits = _cached(reader.volume_limits)
         self.is_single_node_claim = _cached(reader.is_single_node_claim)
         self.is_rolled = _cached(reader.is_rolled)
+        self.eviction_denial = reader.eviction_denial
         self.move_refusals = reader.move_refusals
 
     def briefly(self) -> Reader:

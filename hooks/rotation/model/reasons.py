@@ -90,7 +90,7 @@ class Reason(StrEnum):
         "Halted", Topic.POOL, OnDelete.STEP_BACK, Delay.OWN, Detail.STATUS_ONLY,
         warns=True, intended=False, timed=False, harm=None, event=None,
         meaning="the NodePool was halted after a rotation left workloads or the new node unhealthy",
-        advice="Fix the cause of the failure, or run `noderotation resume POOL`.",
+        advice="Run `noderotation status POOL` to see what is down now, and the next step.",
         title="Rotations are halted, because a rotation left workloads or a node unhealthy",
     )
     FROZEN = Traits(

@@ -20,6 +20,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed, ParsedTime
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.present import Present
 
 MAX_NOTE_BYTES: Final = 1000
 """The maximum length of an Event's message in bytes. The API server rejects more than 1,024."""
@@ -236,6 +237,12 @@ class Notice(NamedTuple):
     advice: str
     since: datetime | None = None
     """When the matter began, if later syncs emit its Event again."""
+    present: Present | None = None
+    """The state with which the notification begins. Its next step takes the place of ``advice``."""
+    keeps_advice: bool = False
+    """Whether ``advice`` is about something that the state does not show, such as a missed window."""
+    details: str = ""
+    """What follows that state in place of the Event's message, if the message would repeat the state."""
 
 
 @dataclass(frozen=True, slots=True)

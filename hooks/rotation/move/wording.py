@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
+from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.eviction import refusing_budgets
-from hooks.rotation.model.reader import Reader, budgets_of
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
 from hooks.rotation.policy.waits import Scope, Wait
 from hooks.rotation.state.halt import name_image
 
+_MAX_DENIAL_LENGTH: Final = 300
 EVIDENCE_OF_RETURNS: Final = {
     Cause.REVISION: "moved Pods have failed only on the new nodes",
     Cause.SURROUNDINGS: "several workloads got no image or no node when they were moved",
@@ -35,6 +39,18 @@ def describe_wait(workloads: Sequence[Progress]) -> str:
         return f"{title} to replace its Pod"
     verdict = min(first.unhealthy, key=lambda each: not each.is_failing)
     return f"Pod {verdict.pod.key} of {title} to become Ready ({verdict.state}: {verdict.sign})"
+
+
+def describe_outages(workloads: Sequence[Progress], now: datetime) -> str:
+    """Return a sentence about the workloads that are down as a move goes back, or "". It stays true."""
+    down = [each.record for each in workloads if each.missing and not each.ready]
+    if not down:
+        return ""
+    titles = format_name_list([each.workload.title for each in down], 3)
+    since = min(each.since or now for each in down)
+    minutes = round((now - since).total_seconds() / 60)
+    lasted = f", after about {minutes} minutes without a healthy Pod" if minutes > 1 else ""
+    return f"{titles} {'were' if down[1:] else 'was'} down when the move went back{lasted}."
 
 
 def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -> str:
@@ -111,6 +127,9 @@ def describe_refusal(reader: Reader, workload: Progress, waited: str, kept: Cont
     if workload.ready < workload.size:
         title = workload.record.workload.title
         return f"{refused}. {title} has only {workload.ready} of {workload.size} Pods Ready"
+    with suppress(ReadError):
+        if denial := reader.briefly().eviction_denial(pod):
+            return f'{refused}. The API server responds "{denial[:_MAX_DENIAL_LENGTH]}"'
     return f"{refused}. Check whether an admission webhook denies the eviction"
 
 

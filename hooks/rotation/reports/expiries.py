@@ -41,7 +41,7 @@ def expiry_events(obs: Observation) -> list[EmitEvent]:
         f"Check the workloads. `noderotation history --pool {pool.name}` shows what was in the way."
     )
     title = f"NodePool {pool.name} has lost nodes in their last window"
-    return [replace(event, notice=Notice(title, advice))]
+    return [replace(event, notice=Notice(title, advice, keeps_advice=True))]
 
 
 def _expiry_in_window(policy: Policy, claim: Claim, now: datetime) -> datetime | None:

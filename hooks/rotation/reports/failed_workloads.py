@@ -7,7 +7,7 @@ begin and end on time only if each sync reads its workloads. A warning can wait 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.context import Governed, View
@@ -144,12 +144,14 @@ def _is_degraded(view: View, workload: Workload) -> bool:
 
 
 def _is_down(view: View, workload: Workload) -> bool:
-    """Return whether the workload wants Pods, and has none that is Ready and outside a crash loop."""
     health = _read_health(view, workload)
     # A failed read must not resolve a page. The alerts wait long enough for a single one to cause none.
-    if health is None:
-        return True
-    crashing = sum(pod.ready and judge(pod, view.now).sign.is_error for pod in health.pods)
+    return health is None or has_no_working_pod(workload, health, view.now)
+
+
+def has_no_working_pod(workload: Workload, health: Health, now: datetime) -> bool:
+    """Return whether the workload wants Pods, and has none that is Ready and outside a crash loop."""
+    crashing = sum(pod.ready and judge(pod, now).sign.is_error for pod in health.pods)
     return not workload.finite and health.size > 0 and health.ready <= crashing
 
 

@@ -93,7 +93,13 @@ def forced_pods_events(view: View, decision: Decision) -> tuple[EmitEvent, ...]:
     )
     return (
         replace(
-            event, notice=Notice(f"Pods were forced in NodePool {view.pool.name}", advice, deadline)
+            event,
+            notice=Notice(
+                f"Pods were forced in NodePool {view.pool.name}",
+                advice,
+                deadline,
+                keeps_advice=True,
+            ),
         ),
     )
 

@@ -13,11 +13,12 @@ from operator import attrgetter
 from typing import Final
 
 from hooks.rotation.context import View
-from hooks.rotation.model.decision import Decision, PoolGauges
+from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
 from hooks.rotation.model.durations import SECOND, ZERO, elapsed
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.present import Present
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.calendar import Calendar
 from hooks.rotation.policy.due import has_drift_loop
@@ -26,6 +27,8 @@ from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline, effective_max_age
 from hooks.rotation.policy.windows import DAY, next_opening, open_occurrence
 from hooks.rotation.reports.failed_workloads import find_troubles
+from hooks.rotation.reports.present.report import present_of
+from hooks.rotation.reports.present.workloads import recorded_failures
 from hooks.rotation.reports.verifications import (
     canary_of,
     is_verification_overdue,
@@ -60,12 +63,14 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
     soaking = {claim.name for claim in claims if _is_soaking(claim)}
     deadlines = (deadline(c) for c in claims if not c.deleting and c.name not in soaking)
     nearest = min((end for end in deadlines if end is not None), default=None)
+    troubles = find_troubles(view)
     base_figures = PoolGauges(
         in_progress=len(pool.active_lanes),
         waiting_drains=sum(lane.is_waiting for lane in pool.active_lanes),
         soaking_moves=len(soaking),
         returns=pool.returns.latest_of_each_node,
-        troubles=find_troubles(view),
+        troubles=troubles,
+        present=_present_for_alerts(view, troubles),
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if pool.is_frozen(view.now) else None,
@@ -116,6 +121,19 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         long_hold=pool.hold is not None
         and _is_long(pool.hold, governed.situation.timetable.calendar, now),
     )
+
+
+def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:
+    """Return the present state while a failure pages. At other times, it is not worth any read."""
+    policy = view.governance.policy
+    is_halted = policy is not None and halt_of(view.pool, policy) is not None
+    if not is_halted and all(each.urgency is Urgency.NONE for each in troubles):
+        return None
+    # The workloads that page must be among the few that are read.
+    down = (each.workload for each in troubles if each.urgency is Urgency.WORKLOAD_DOWN)
+    workloads = [*filter(None, down), *recorded_failures(view)]
+    # An older release has recorded its returns without their workloads.
+    return present_of(view, workloads) if workloads or is_halted else None
 
 
 def _is_long(hold: Hold, calendar: Calendar, now: datetime) -> bool:

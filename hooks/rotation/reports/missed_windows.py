@@ -88,7 +88,7 @@ def _notice(then: Situation, claim: Claim, left_over: Sequence[Claim]) -> Notice
         f"Run `noderotation status {pool}`, and remove the obstacle. Then add a maintenance window before"
         " the expiry, or Karpenter drains without a successor."
     )
-    return Notice(f"{subject} last window", advice)
+    return Notice(f"{subject} last window", advice, keeps_advice=True)
 
 
 def _windows_left(then: Situation, claim: Claim) -> int:

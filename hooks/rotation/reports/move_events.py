@@ -20,6 +20,7 @@ from hooks.rotation.reports.events import (
     event_name,
     with_period,
 )
+from hooks.rotation.state.halt import status_advice
 
 QUOTE_BEGINS: Final = ". The API server responded: "
 _MAX_QUOTE_LENGTH: Final = 400
@@ -55,21 +56,14 @@ def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     """Return the Warning that a move goes back, with the cause and the time at which the node expires."""
     claim = rotation.claim
     expiry = deadline(claim)
-    advice = "Fix the cause."
+    kept = f"noderotation keeps Node {claim.node_name}, and sends the failed Pods back to it."
     if expiry is not None:
-        advice = f"Fix the cause before Karpenter expires the Node at {format_timestamp(expiry)}."
-    note = (
-        f"noderotation keeps Node {claim.node_name}, and sends the failed Pods back to it. {advice}"
-        f" {move.cause}"
-    )
-    event = attempt_event(rotation.pool, claim, Reason.MOVE_RETURNED, note, rotation.now)
+        kept += f" Karpenter expires the Node at {format_timestamp(expiry)}."
     pool = rotation.pool.name
-    notice = Notice(
-        f"A move went back in NodePool {pool}",
-        "Fix what keeps the new Pods from starting. noderotation tries again by itself, and"
-        f" `noderotation status {pool}` shows when.",
-        move.returned,
-    )
+    note = f"{move.cause} {kept} {status_advice(pool)}"
+    event = attempt_event(rotation.pool, claim, Reason.MOVE_RETURNED, note, rotation.now)
+    title = f"A move went back in NodePool {pool}"
+    notice = Notice(title, status_advice(pool), move.returned, details=move.cause)
     return replace(event, outcome=FAILURE, notice=notice, topic=Reason.WAITING_AFTER_RETURN)
 
 

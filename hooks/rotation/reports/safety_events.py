@@ -8,13 +8,14 @@ from datetime import datetime
 
 from hooks import names
 from hooks.rotation.checks.hazards import Hazard
+from hooks.rotation.context import View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Broken, DriftProbe, FailedRotations, VerificationRecord
-from hooks.rotation.model.writes import MAX_NOTE_BYTES, EmitEvent, Notice
+from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.schedule import drift_deadline
 from hooks.rotation.reports.events import (
     EVENT_REPEAT_PERIOD,
@@ -23,7 +24,15 @@ from hooks.rotation.reports.events import (
     event_name,
     join_into_parts,
 )
-from hooks.rotation.state.halt import describe_failure, describe_halt, name_workloads
+from hooks.rotation.reports.present.report import present_of
+from hooks.rotation.reports.present.workloads import recorded_failures
+from hooks.rotation.state.halt import (
+    describe_failure,
+    describe_halt,
+    describe_origin,
+    name_workloads,
+    status_advice,
+)
 
 
 def forced_drain_events(
@@ -89,19 +98,25 @@ def not_recovered_event(
     return verification_event(pool, record, names.WORKLOAD_NOT_RECOVERED, note, now)
 
 
-def halted_event(pool: Pool, failures: FailedRotations, now: datetime) -> EmitEvent:
-    """Return the Warning that the NodePool is halted."""
+def halted_event(view: View, failures: FailedRotations) -> EmitEvent:
+    """Return the Warning that the NodePool is halted, which begins with the present state."""
+    pool = replace(view.pool, failures=failures)
     note = describe_halt(pool.name, failures)
-    if len(note.encode()) > MAX_NOTE_BYTES:
-        # The advice must not be cut off, and the VerificationFailed Event has quoted the cause.
-        note = describe_halt(pool.name, replace(failures, cause=""))
-    event = _repeated_event(pool, names.ROTATION_HALTED, failures.at, note, now)
-    if now - failures.at >= EVENT_REPEAT_PERIOD:
+    event = _repeated_event(pool, names.ROTATION_HALTED, failures.at, note, view.now)
+    if event.name in view.obs.emitted_events:
         return event
-    advice = (
-        f"Run `noderotation status {pool.name}`, and fix the cause before the next node expires."
-    )
-    return replace(event, notice=Notice(f"NodePool {pool.name} is halted", advice))
+    current = View(replace(view.obs, pool=pool), view.reader)
+    present = present_of(current, recorded_failures(current))
+    # A long message loses its middle, so the workloads and the step are at its ends.
+    step = f"Next step: {present.step.message}"
+    parts = (*present.describe_workloads(), present.cause, *present.stops, step)
+    event = replace(event, note=" ".join(filter(None, parts)))
+    if view.now - failures.at >= EVENT_REPEAT_PERIOD:
+        return event
+    title = f"NodePool {pool.name} is halted"
+    details = f"{present.cause} {describe_origin(failures)}".lstrip()
+    notice = Notice(title, status_advice(pool.name), details=details)
+    return replace(event, notice=notice)
 
 
 def resumed_event(pool: Pool, failures: FailedRotations, why: str, now: datetime) -> EmitEvent:

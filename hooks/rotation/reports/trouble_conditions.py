@@ -20,7 +20,7 @@ from hooks.rotation.reports.ready_condition import (
     PreviousCondition,
     SelectedPools,
 )
-from hooks.rotation.state.halt import describe_halt, halt_of
+from hooks.rotation.state.halt import describe_halt, halt_of, status_advice
 
 HALTED: Final = "Halted"
 """The ``type`` of the condition about halted NodePools."""
@@ -75,14 +75,16 @@ def _describe_returns(pool: Pool) -> str:
     """Return sentences about the kept node that expires first, and how many others there are."""
     returns = pool.returns.latest_of_each_node
     first = min(returns, key=lambda each: each.expires or NEVER)
-    sentences = [f"The move off Node {first.node} went back at {format_timestamp(first.at)}."]
+    sentences = [
+        f"The move off Node {first.node} went back at {format_timestamp(first.at)}.",
+        status_advice(pool.name),
+    ]
     if first.cause:
         sentences.append(first.cause[:_MAX_CAUSE_LENGTH])
     if first.expires is not None:
         sentences.append(f"Karpenter expires that Node at {format_timestamp(first.expires)}.")
     if len(returns) > 1:
         sentences.append(f"In all, the moves off {len(returns)} Nodes went back.")
-    sentences.append("Fix the cause. noderotation then tries again by itself.")
     return " ".join(sentences)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import accumulate
 from typing import Final
 
@@ -62,12 +63,13 @@ def describe_failure(failures: FailedRotations) -> str:
     workloads = name_workloads(failures.move.workloads)
     what = f"these workloads did not recover: {workloads}"
     if failures.node_failed:
-        what = f"the new Node {record.successor} turned NotReady"
+        node = f"the new Node {record.successor}".rstrip()
+        what = f"{node} turned NotReady"
         what += f". These workloads are affected: {workloads}" if workloads else ""
     elif record.successor:
         what += f". The new Node is {record.successor}"
     if record.pool:
-        what += f". That Node belongs to NodePool {record.pool}"
+        what += f". The successor belongs to NodePool {record.pool}"
     cause = f" {failures.cause}." if failures.cause else ""
     images = (
         "The node image has not changed."
@@ -85,29 +87,21 @@ def _has_same_image(record: VerificationRecord) -> bool:
 
 
 def describe_halt(pool: str, failures: FailedRotations) -> str:
-    """Return the message that explains why the NodePool is halted, what is at stake, and what to do."""
-    return f"{explain_halt(failures)} `noderotation resume {pool}`."
+    """Return a message about a halt for a caller that cannot read the cluster. It stays true as time passes.
+
+    :mod:`hooks.rotation.reports.present` knows whether the Pods still fail, and whether the image is pinned.
+    """
+    deadline = ""
+    if failures.deadline is not None:
+        deadline = f" The next node expires at {format_timestamp(failures.deadline)}."
+    return f"Rotations are halted. {status_advice(pool)} {describe_origin(failures)}{deadline}"
 
 
-def explain_halt(failures: FailedRotations) -> str:
-    """Return the message about a halt up to the command that resumes the NodePool."""
-    deadline = (
-        ""
-        if failures.deadline is None
-        else f" The next node expires at {format_timestamp(failures.deadline)}."
-    )
-    return (
-        f"Rotations are halted. {describe_failure(failures)}{deadline} Karpenter still replaces "
-        f"expired nodes and adds nodes. {_advice(failures)}. To end the halt now, run"
-    )
+def describe_origin(failures: FailedRotations) -> str:
+    """Return how a halt began, without the new Node and its Pods, which may be gone by now."""
+    return describe_failure(replace(failures, cause="", move=replace(failures.move, successor="")))
 
 
-def _advice(failures: FailedRotations) -> str:
-    end = "a new node stays Ready" if failures.node_failed else "the workloads run again"
-    if not failures.move.changes_revision:
-        failed = "the new Node" if failures.node_failed else "the unready Pods"
-        return f"Check the Events of {failed}, and fix the cause. The halt ends when {end}"
-    fix = "Fix" if _has_same_image(failures.move) else "Pin the last good image, or fix"
-    then = "The" if failures.node_failed else "noderotation then replaces the failed node, and the"
-    pool = f"NodePool {failures.move.pool}" if failures.move.pool else "the NodePool"
-    return f"{fix} the node class or {pool}'s spec.template. {then} halt ends when {end}"
+def status_advice(pool: str) -> str:
+    """Return a sentence that leads from a record of the past to the NodePool's present state."""
+    return f"Run `noderotation status {pool}` to see what is down now, and the next step."

@@ -22,7 +22,7 @@ from hooks.rotation.move import going_back
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress
-from hooks.rotation.move.wording import describe_failure, describe_stranded_pod
+from hooks.rotation.move.wording import describe_failure, describe_outages, describe_stranded_pod
 from hooks.rotation.move_context import MovingRotation, stored_ending
 from hooks.rotation.reports.move_events import returned_event
 from hooks.rotation.state.node_marks import unprotect_change
@@ -71,10 +71,11 @@ def go_back(rotation: MovingRotation) -> Decision:
     move = rotation.move
     if move.returned is None:
         late = [each for each in workloads if each.record.failed_at is not None]
+        failure = describe_failure(rotation.reader, late, _new_image(rotation))
         move = replace(
             move,
             returned=now.replace(microsecond=0),
-            cause=describe_failure(rotation.reader, late, _new_image(rotation)),
+            cause=f"{describe_outages(workloads, now)} {failure}".lstrip(),
             has_faulty_successor=_should_close_successor(rotation, late),
             has_settled_pods=_has_settled_pods(rotation),
         )

@@ -94,7 +94,7 @@ def _review_halt_elsewhere(
 def _keep_halted(view: View, failures: FailedRotations, current: FailedRotations) -> Upkeep:
     current = replace(current, deadline=first_deadline(view))
     changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
-    event = halted_event(view.pool, current, view.now)
+    event = halted_event(view, current)
     return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
 
 

@@ -14,8 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Upkeep
-from hooks.rotation.model.moves import MoveState, Return, Returns
-from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import Revision, Workload
@@ -26,6 +25,7 @@ from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.policy.windows import DAY
 from hooks.rotation.reports.failed_workloads import has_stayed_up, next_node_works, read_outages
+from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.records import to_annotation
 
 _MAX_RETURNS: Final = 50
@@ -44,7 +44,7 @@ def review_returns(view: View) -> Upkeep:
         returns = {(each.claim, each.at): each for each in _kept_returns(view)}
         slow = _slow_anywhere(view)
     # A return finishes even without its policy.
-    for each in _returns_in_progress(view):
+    for each in returns_in_progress(view):
         earlier = next((e for e in stored.of_claim(each.claim) if e.at == each.at), each)
         returns[each.claim, each.at] = replace(
             each,
@@ -98,17 +98,10 @@ def _is_current(view: View, entry: Return, down: Mapping[Workload, bool]) -> boo
     return any(down.get(each, not entry.is_up) for each in entry.taken_down)
 
 
-def _moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
-    for lane in view.pool.active_lanes:
-        claim = view.claim_named(lane.anchor)
-        if claim is not None and not claim.deleting and isinstance(claim.move, MoveState):
-            yield claim, claim.move
-
-
 def _slow_anywhere(view: View) -> tuple[tuple[str, str], ...]:
     """Return the entries of the ``slow-anywhere`` annotation, with what the moves in progress have shown."""
     keys = dict(view.pool.slow_anywhere)
-    for claim, move in _moves_in_progress(view):
+    for claim, move in moves_in_progress(view):
         record = view.pool.lane_of(claim.name).to_verify
         for each in (each for each in move.workloads if each.is_slow_anywhere):
             if each.failed_at is not None:
@@ -119,8 +112,9 @@ def _slow_anywhere(view: View) -> tuple[tuple[str, str], ...]:
     return tuple(keys.items())[-_MAX_WORKLOADS:]
 
 
-def _returns_in_progress(view: View) -> Iterator[Return]:
-    for claim, move in _moves_in_progress(view):
+def returns_in_progress(view: View) -> Iterator[Return]:
+    """Yield the record of each move that is going back now."""
+    for claim, move in moves_in_progress(view):
         if move.returned is None:
             continue
         failed = (each.key for each in move.workloads if each.failed_at is not None)

@@ -4,6 +4,9 @@
 # Either replica of the hook server can handle a sync, so the rules combine the replicas' series. They take the
 # maximum of a gauge and the sum of a counter. A replica that receives no sync for a NodePool keeps exporting its last
 # values for up to ten minutes.
+#
+# The alerts about failed workloads begin with the sentences of `noderotation status`, from the replica with the latest
+# sync. An older replica exports none, so the rest of each description has to be enough.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -106,16 +109,14 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: NodePool {{ $labels.nodepool }} is not rotated, because workloads or a new node are unhealthy.
+            summary: NodePool {{ $labels.nodepool }} is halted, because workloads or a new node have failed.
             description: >-
-              noderotation has stopped rotating nodes in NodePool {{ $labels.nodepool }}, because workloads
-              did not become Ready again after a drain, or the new node turned
-              NotReady.{{ with query (printf "max by (workloads, new_image, last_good_image, first_deadline) (noderotation_halt_info{nodepool=%q})" $labels.nodepool) | sortByLabel "first_deadline" }}{{ with first . }}
-              Affected workloads: {{ .Labels.workloads }}. The new node image is {{ .Labels.new_image }}, and the last
-              good image is {{ .Labels.last_good_image }}. Next node expiry:
-              {{ .Labels.first_deadline }}.{{ end }}{{ end }} Karpenter still replaces expired nodes and scales up with
-              the new image. Check why the workloads are not Ready. If the image is the cause, pin
-              the last good image in the node class to let noderotation replace the failed node.
+              {{ with query (printf "topk(1, max by (workloads, stopped_by, next_step) (noderotation_present_timestamp{nodepool=%q}))" $labels.nodepool) }}{{ with first . }}{{ .Labels.workloads }}
+              {{ .Labels.stopped_by }} Next step: {{ .Labels.next_step }} {{ end }}{{ end }}For details, run
+              `noderotation status {{ $labels.nodepool }}`.{{ with query (printf "max by (workloads, new_image, last_good_image, first_deadline) (noderotation_halt_info{nodepool=%q})" $labels.nodepool) | sortByLabel "first_deadline" }}{{ with first . }}
+              When the halt began, the failed workloads were {{ .Labels.workloads }}, the new image was
+              {{ .Labels.new_image }}, and the last good image was {{ .Labels.last_good_image }}. Next node expiry:
+              {{ .Labels.first_deadline }}.{{ end }}{{ end }}
             runbook_url: docs/runbook.md#noderotationhalted
 
         - alert: NodeRotationMoveReturned
@@ -134,13 +135,15 @@ spec:
           annotations:
             summary: A move in NodePool {{ $labels.nodepool }} went back, and the cause cannot wait.
             description: >-
+              {{ with query (printf "topk(1, max by (workloads, stopped_by, next_step) (noderotation_present_timestamp{nodepool=%q}))" $labels.nodepool) }}{{ with first . }}{{ .Labels.workloads }}
+              {{ .Labels.stopped_by }} Next step: {{ .Labels.next_step }} {{ end }}{{ end }}For details, run
+              `noderotation status {{ $labels.nodepool }}`.
               {{ range query (printf "max by (workload, urgency) (noderotation_failed_workload_urgent{nodepool=%q,node=%q} == 1)" $labels.nodepool $labels.node) | sortByLabel "workload" }}{{ .Labels.workload }}
               {{ if eq .Labels.urgency "WorkloadDown" }}is down.{{ else if eq .Labels.urgency "RevisionAtFault" }}fails on the new image or
               template.{{ else }}cannot move, and its node expires within three days.{{ end }} {{ end }}noderotation keeps Node
               {{ $labels.node }} of NodePool
               {{ $labels.nodepool }}.{{ with query (printf "max by (returned_at, expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q})" $labels.nodepool $labels.node) | sortByLabel "returned_at" }}{{ with first . }}
               The move went back at {{ .Labels.returned_at }}. Node expiry: {{ .Labels.expires_at }}. {{ .Labels.cause }}{{ end }}{{ end }}
-              Fix the cause. noderotation then tries again by itself.
             runbook_url: docs/runbook.md#noderotationmovereturned
 
         - alert: NodeRotationWorkloadDown
@@ -152,8 +155,10 @@ spec:
           annotations:
             summary: "{{ $labels.workload }} is down after a rotation."
             description: >-
-              {{ $labels.workload }} has not recovered from a rotation in NodePool {{ $labels.nodepool }}, and has no
-              working Pod. Check why: `kubectl describe pods -n {{ $labels.workload_namespace }}`.
+              {{ $labels.workload }} has no working Pod, after a rotation in NodePool {{ $labels.nodepool }}.
+              {{ with query (printf "topk(1, max by (workloads, stopped_by, next_step) (noderotation_present_timestamp{nodepool=%q}))" $labels.nodepool) }}{{ with first . }}Next step:
+              {{ .Labels.next_step }} {{ end }}{{ end }}For details, run `noderotation status {{ $labels.nodepool }}`, or
+              `kubectl describe pods -n {{ $labels.workload_namespace }}`.
             runbook_url: docs/runbook.md#noderotationworkloaddown
 
         - alert: NodeRotationWorkloadFailed
@@ -208,8 +213,9 @@ spec:
           annotations:
             summary: noderotation could not send a notification.
             description: >-
-              In the last hour, the hook server could not send a notification, or found an invalid URL. The message is
-              not sent again. The log line "notification failed" gives the cause.
+              In the last hour, the hook server could not send a notification, or found an invalid URL. It has given
+              up on that message. For the cause, look for "notification failed" in `kubectl logs -n node-rotation-system -l
+              app.kubernetes.io/component=hooks --tail=-1`.
             runbook_url: docs/runbook.md#noderotationnotificationfailed
 
         - alert: NodeRotationDriftLoop
@@ -409,8 +415,8 @@ spec:
             description: >-
               A node of NodePool {{ $labels.nodepool }} reaches its expireAfter in {{ humanizeDuration $value }}, and no
               rotation is making progress. When the node expires,
-              Karpenter deletes it without provisioning a successor first, even outside a maintenance window. To see why
-              no rotation starts, run `noderotation status {{ $labels.nodepool }}`.
+              Karpenter deletes it without provisioning a successor first, even outside a maintenance window. Next step:
+              run `noderotation status {{ $labels.nodepool }}`, which names the node, the obstacle and how to remove it.
             runbook_url: docs/runbook.md#noderotationdeadlinenear
 
         - alert: NodeRotationNodeTooOld
@@ -495,9 +501,9 @@ spec:
           annotations:
             summary: noderotation stopped working during a rotation in NodePool {{ $labels.nodepool }}.
             description: >-
-              A node of NodePool {{ $labels.nodepool }} was being rotated when noderotation's server stopped reconciling
+              Down now: unknown. A node of NodePool {{ $labels.nodepool }} was being rotated when noderotation's server stopped reconciling
               NodePools, or when Prometheus stopped scraping it. Nothing checks whether the evicted workloads recover.
-              First check whether Pods fail on the new node: `kubectl get pods -A -o wide`.
+              Next step: check whether Pods fail on the new node: `kubectl get pods -A -o wide`.
             runbook_url: docs/runbook.md#noderotationunattended
 
         - alert: NodeRotationNoPass
@@ -530,8 +536,8 @@ spec:
             summary: The replacement Pod of a single-replica Deployment was not ready in time.
             description: >-
               Before a Deployment's only Pod is evicted, noderotation starts a rollout to replace that Pod. In the last hour,
-              {{ printf "%.0f" $value }} of these rollouts timed out. Unless a PodDisruptionBudget protects the old
-              Pod, it is evicted without a ready replacement, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
+              {{ printf "%.0f" $value }} of these rollouts timed out. A move of the strategy MoveFirst keeps the old Pod. In
+              any other drain, that Pod is evicted unless a PodDisruptionBudget protects it, so the Deployment may be down. To find the Deployments, run `kubectl get events -A
               --field-selector reason=GracefulDrainTimeout`.
             runbook_url: docs/runbook.md#gracefuldraintimeout
 

@@ -152,6 +152,9 @@ class Live:
     def is_single_node_claim(self, _namespace: str, _claim: str) -> bool:
         return False
 
+    def eviction_denial(self, _pod: Pod) -> str:
+        raise NotImplementedError
+
     def move_refusals(self, _node: str) -> MoveRefusals:
         return MoveRefusals()
 

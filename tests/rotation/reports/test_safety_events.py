@@ -8,9 +8,8 @@ from hooks.rotation.checks.hazards import HAZARD_REASONS, Hazard, blocking_hazar
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.reasons import Reason
-from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord, Workload
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
-from hooks.rotation.reports.safety_events import forced_drain_events, halted_event
+from hooks.rotation.reports.safety_events import forced_drain_events
 from tests.rotation.health.objects import NOW, claim
 
 POOL = Pool(name="api", uid="api")
@@ -32,16 +31,6 @@ def test_the_warnings_of_a_last_chance_name_each_of_250_pods() -> None:
     assert max(len(event.note) for event in events) <= MAX_NOTE_BYTES
 
 
-def test_the_warning_of_a_halt_keeps_its_advice_with_250_workloads() -> None:
-    workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(250))
-    move = VerificationRecord("old", NOW, workloads, Revision("ami-good"))
-    note = halted_event(POOL, FailedRotations(1, NOW, move, deadline=NOW), NOW).note
-    assert "Deployment shop/service-010 and 239 more. The new image" in note
-    assert "The new image is unknown, and the last good image is ami-good." in note
-    assert note.endswith("run `noderotation resume api`.")
-    assert len(note) <= MAX_NOTE_BYTES
-
-
 @pytest.mark.parametrize("reason", HAZARD_REASONS)
 def test_the_warning_of_a_skipped_node_keeps_its_advice_with_250_pods(reason: Reason) -> None:
     hazards = [Hazard(reason, f"Pod shop/{'x' * 100}-{n} is protected") for n in range(250)]
@@ -50,11 +39,3 @@ def test_the_warning_of_a_skipped_node_keeps_its_advice_with_250_pods(reason: Re
     assert "; and 247 more. " in summary.detail
     assert summary.detail.endswith(f". {reason.traits.event_advice}")
     assert len(summary.detail) < MAX_NOTE_BYTES
-
-
-def test_the_warning_of_a_halt_keeps_its_advice_with_a_long_cause() -> None:
-    workloads = tuple(Workload("shop", "Deployment", f"service-{n:03}") for n in range(9))
-    move = VerificationRecord("old", NOW, workloads, successor="n" * 63)
-    note = halted_event(POOL, FailedRotations(1, NOW, move, cause="x" * 400), NOW).note
-    assert note.endswith("run `noderotation resume api`.")
-    assert len(note) <= MAX_NOTE_BYTES

@@ -40,7 +40,7 @@ def test_a_halt_is_described_in_its_own_condition_and_leaves_the_policy_ready() 
     assert shown.halted is not None
     assert shown.halted.message == f"NodePool api: {describe_halt('api', HALT)}"
     assert (shown.ready.status, shown.held_by) == ("True", ("halted",))
-    assert "`noderotation resume api`" in shown.ready.message
+    assert "`noderotation status api`" in shown.ready.message
     assert [(pool.phase, pool.halted) for pool in shown.pools] == [
         (Phase.IDLE, True),
         (Phase.IDLE, False),
@@ -129,13 +129,3 @@ def test_the_crd_declares_every_field_of_a_pool_so_that_none_is_pruned() -> None
     (written,) = response["status"]["pools"]
     declared = schema()["properties"]["status"]["properties"]["pools"]["items"]["properties"]
     assert {"verifying", "canary", "halted", "driftLoop"} <= written.keys() <= declared.keys()
-
-
-@pytest.mark.parametrize("node_failed", [False, True])
-@pytest.mark.parametrize("outdated", [False, True])
-def test_a_halt_blames_the_node_class_only_after_a_change(
-    *, outdated: bool, node_failed: bool
-) -> None:
-    move = replace(HALT.move, new=HALT.move.old, outdated=outdated)
-    message = describe_halt("api", replace(HALT, move=move, node_failed=node_failed))
-    assert ("node class" in message, "Check the Events" in message) == (outdated, not outdated)

@@ -1,0 +1,218 @@
+"""Chooses the one thing that a person should do next about a NodePool's failures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import Final
+
+from hooks.rotation.context import View
+from hooks.rotation.health.verdict import judge
+from hooks.rotation.model.eviction import refusing_budgets
+from hooks.rotation.model.moves import Return
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
+from hooks.rotation.model.reader import ReadError, budgets_of
+from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
+from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.reports.present.revisions import Suspect
+from hooks.rotation.reports.present.workloads import moves_in_progress
+from hooks.rotation.state.halt import name_workloads
+
+_IN_DOUBT: Final = frozenset({Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN})
+_RETRY: Final = "noderotation then tries again by itself."
+
+
+def steps_after_failures(
+    view: View, halt: FailedRotations | None, states: Sequence[WorkloadState]
+) -> Iterator[NextStep]:
+    """Yield the steps that the NodePool's failures call for, most urgent first."""
+    down = [each for each in states if each.condition is Condition.DOWN]
+    degraded = [each for each in states if each.condition is Condition.DEGRADED]
+    yield from _ways_back(view, down)
+    if halt is not None:
+        yield _after_halt(view, halt, states)
+        return
+    moving = [each.workload for _, move in moves_in_progress(view) for each in move.workloads]
+    attended = _among(states, moving)
+    yield from (_about_workload(view, each) for each in down if each not in attended)
+    for entry in reversed(view.pool.returns.standing):
+        claim = view.claim_named(entry.claim)
+        if claim is not None and not claim.deleting:
+            yield _after_return(view, entry, claim)
+    yield from (_about_workload(view, each) for each in degraded if each not in attended)
+    if any(each in attended for each in (*down, *degraded)):
+        yield _wait(view, "The move sends each Pod back that does not become Ready in time.")
+
+
+def _among(states: Sequence[WorkloadState], workloads: Iterable[Workload]) -> list[WorkloadState]:
+    identities = {each.identity for each in workloads}
+    return [each for each in states if each.workload.identity in identities]
+
+
+def _wait(view: View, why: str) -> NextStep:
+    command = f"noderotation status {view.pool.name} --watch"
+    return NextStep(Action.WAIT, f"Wait. {why} To follow that:", command)
+
+
+# --- Workloads that fail now. ---
+
+
+def _ways_back(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
+    """Yield the steps that put a workload that is down back on its old node."""
+    for entry in view.pool.returns.moves:
+        pods = (pod for each in _among(down, entry.failed_workloads) for pod in each.failing)
+        for pod in (pod for pod in pods if _is_stranded(view, entry, pod)):
+            text = (
+                f"Pod {pod.key} has not gone back. Delete it, so that it can start on the old node:"
+            )
+            command = f"kubectl delete pod -n {pod.namespace} {pod.name}"
+            yield NextStep(Action.DELETE_POD, text, command)
+    for claim, move in moves_in_progress(view):
+        if move.returned is not None or view.pool.lane_of(claim.name).abort == claim.name:
+            continue
+        for each in _among(down, (each.workload for each in move.workloads)):
+            if any(pod.node_name != claim.node_name and not pod.ready for pod in each.failing):
+                text = (
+                    f"noderotation sends the Pod of {each.workload.title} back when its time to start"
+                    " is over. To do that at once:"
+                )
+                yield NextStep(Action.ABORT, text, f"noderotation abort {view.pool.name}")
+
+
+def _is_stranded(view: View, entry: Return, pod: Pod) -> bool:
+    """Return whether only a person can take the failed Pod off a node to which it would not return."""
+    if not pod.node_name or pod.node_name != entry.faulty:
+        return False
+    if all(lane.anchor != entry.claim for lane in view.pool.active_lanes):
+        return True
+    with suppress(ReadError):
+        return bool(refusing_budgets(pod, budgets_of(view.failures_reader, (pod,))))
+    return False
+
+
+def _about_workload(view: View, state: WorkloadState) -> NextStep:
+    """Return the step for a workload that fails, and that no move or halt attends to."""
+    hosts = {pod.node_name for pod in state.failing}
+    for record in view.pool.watch.rotations:
+        if not record.changes_revision or hosts.isdisjoint(record.hosts):
+            continue
+        suspect = Suspect(view, record)
+        if suspect.is_corrected and not _has_other_cause(view, state):
+            return suspect.replacement()
+        return _investigate(state, " If the new image or template is the cause, roll that back.")
+    for entry in reversed(view.pool.returns.moves):
+        old = view.claim_named(entry.claim)
+        if old is not None and entry.successor in hosts and not _has_other_cause(view, state):
+            suspect = Suspect(view, _rotation_of(entry, old))
+            return (
+                suspect.replacement() if suspect.is_corrected else _after_return(view, entry, old)
+            )
+    is_broken = _among((state,), (each.workload for each in view.pool.unrecovered.broken))
+    if state.failing or state.cause or is_broken:
+        return _investigate(state)
+    return _wait(view, f"{state.workload.title} is starting.")
+
+
+def _has_other_cause(view: View, state: WorkloadState) -> bool:
+    """Return whether the workload's Pods report something that no other machine image would change."""
+    causes = {judge(pod, view.now).cause for pod in state.failing}
+    return causes == {Cause.WORKLOAD}
+
+
+def _investigate(state: WorkloadState, hint: str = "") -> NextStep:
+    workload = state.workload
+    command = f"kubectl get events -n {workload.namespace}"
+    if state.failing:
+        command = f"kubectl describe pod -n {workload.namespace} {state.failing[0].name}"
+    text = f"Find out why {workload.title} fails, or call its team.{hint} Begin with:"
+    return NextStep(Action.INVESTIGATE, text, command)
+
+
+# --- A halt. ---
+
+
+def _after_halt(view: View, halt: FailedRotations, states: Sequence[WorkloadState]) -> NextStep:
+    suspect = Suspect(view, halt.move, halt.faulty)
+    failing = [each for each in states if each.failing or each.cause]
+    failing.sort(key=lambda each: each.condition is not Condition.DOWN)
+    if failing and all(_has_other_cause(view, each) for each in failing):
+        return _investigate(failing[0])
+    is_corrected = suspect.is_corrected
+    if is_corrected and suspect.nodes:
+        return suspect.replacement(halt.trial if halt.trial_is_harmless else "")
+    # Workloads that have left the faulty nodes, or that work at night, do not clear the revision.
+    if not is_corrected and halt.move.changes_revision:
+        step = suspect.correction()
+        if not halt.node_failed and all(each.condition not in _IN_DOUBT for each in states):
+            resume = f"`noderotation resume {view.pool.name}`"
+            hint = f"No Pod fails now. Only if you have fixed another cause, run {resume} instead."
+            step = step._replace(text=f"{step.text} {hint}")
+        return step
+    if failing:
+        return _investigate(failing[0])
+    if halt.node_failed and suspect.nodes:
+        command = f"kubectl describe node {suspect.nodes[0].node_name}"
+        return NextStep(Action.INVESTIGATE, "Find out why the new node has failed:", command)
+    return _end_of_halt(view, halt, states, is_corrected=is_corrected)
+
+
+def _end_of_halt(
+    view: View, halt: FailedRotations, states: Sequence[WorkloadState], *, is_corrected: bool
+) -> NextStep:
+    """Return the step for a halt whose failure can no longer be seen."""
+    conditions = {each.condition for each in _among(states, halt.move.workloads)}
+    if Condition.UNKNOWN in conditions:
+        text = "Check whether the failed workloads run again:"
+        return NextStep(Action.INVESTIGATE, text, "kubectl get pods -A -o wide")
+    repair = ""
+    if is_corrected:
+        repair = "The image or template has been changed, and no faulty node is left. "
+    if conditions <= {Condition.GONE}:
+        text = f"{repair}No failed workload is left that could show a recovery. End the halt:"
+        return NextStep(Action.RESUME, text, f"noderotation resume {view.pool.name}")
+    awaited = "a new node has stayed Ready" if halt.node_failed else "the workloads stay healthy"
+    return _wait(view, f"{repair}The halt ends by itself when {awaited}.")
+
+
+# --- A return. ---
+
+
+def _rotation_of(entry: Return, old: Claim) -> VerificationRecord:
+    return VerificationRecord(
+        old.name,
+        entry.at,
+        old=old.revision,
+        new=entry.revision,
+        successor=entry.successor,
+        pool=entry.pool,
+    )
+
+
+def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
+    for claim, move in moves_in_progress(view):
+        if claim is old and move.returned is None:
+            return _wait(view, "noderotation is trying the move again.")
+    causes = {each.points_to for each in entry.failures}
+    record = _rotation_of(entry, old)
+    is_taken_back = entry.drifted and not old.drifted
+    if Cause.REVISION in causes and is_taken_back:
+        return _wait(view, "The change has been taken back, so the old node can stay.")
+    if Cause.REVISION in causes and (entry.revision is not None or entry.drifted):
+        return Suspect(view, record).correction()
+    workloads = name_workloads(entry.failed_workloads) or "the moved workload"
+    if Cause.SURROUNDINGS in causes:
+        text = f"Check the registry and the capacity: the new Pod of {workloads} got no image or no node."
+        return NextStep(Action.INVESTIGATE, f"{text} noderotation tries again by itself.")
+    if causes == {Cause.WORKLOAD}:
+        text = f"Ask the team of {workloads} to fix what keeps a new Pod from starting on any node."
+        return NextStep(Action.INVESTIGATE, f"{text} {_RETRY}")
+    sentences = [f"Ask the team of {workloads} why its new Pod failed."]
+    if any(each.may_lack_a_lock for each in entry.failures):
+        sentences.append("If two of its Pods cannot run at once, it needs the strategy Recreate.")
+    if record.new_image not in {"", old.revision.image}:
+        sentences.append(
+            f"If the new image {record.new_image!r} is the cause, pin the last good one."
+        )
+    return NextStep(Action.INVESTIGATE, " ".join((*sentences, _RETRY)))

@@ -1,0 +1,113 @@
+"""Says how far the repair of a faulty image or template has got, and what the user does next."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from shlex import quote
+
+from hooks.rotation.checks.drift import drifted_early
+from hooks.rotation.context import View
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.present import Action, NextStep
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.reports.present.stops import find_obstacles
+
+
+class Suspect:
+    """The revision to which the rotation of ``record`` has moved Pods that then failed."""
+
+    def __init__(self, view: View, record: VerificationRecord, hosts: Sequence[str] = ()) -> None:
+        self._view = view
+        self._record = record
+        self._obs = view.obs.of_pool(record.pool)
+        self._pool = record.pool or view.pool.name
+        self._has_new_image = record.new_image not in {"", record.old.image}
+        named = {record.successor, *record.hosts, *hosts} - {""}
+        self.nodes = [
+            claim
+            for claim in self._obs.claims
+            if claim.node_name in named or claim.revision == record.new != record.old
+        ]
+
+    @property
+    def is_corrected(self) -> bool:
+        """Whether the NodePool's next node will differ from the failed ones."""
+        record = self._record
+        # Karpenter no longer updates the conditions of a node that it drains.
+        remaining = [claim for claim in self.nodes if claim.drifted or not claim.deleting]
+        if remaining:
+            return any(map(self._has_drifted_since, remaining))
+        for claim in self._obs.claims:
+            if claim.drifted or claim.deleting or not claim.registered:
+                continue
+            # After a pin, the old nodes are no longer Drifted.
+            if claim.created < record.started:
+                if record.changes_revision and claim.revision == record.old:
+                    return True
+            elif claim.revision != record.new:
+                return True
+        return False
+
+    def _has_drifted_since(self, claim: Claim) -> bool:
+        """Return whether a change has made the node Drifted. In a drift loop, every node is."""
+        if claim.revision.nodepool_hash != self._obs.pool.template_hash:
+            return claim.drifted
+        if claim.node_name == self._record.successor:
+            return claim.drifted and not self._record.drifted
+        return claim.drifted and not drifted_early(claim)
+
+    def correction(self) -> NextStep:
+        """Return the step that keeps Karpenter from launching further faulty nodes."""
+        record = self._record
+        if not self._has_new_image:
+            text = (
+                f"Revert the latest change to NodePool {self._pool} or its node class. The failure"
+                " happened on a new node, and nothing shows that its image has changed."
+            )
+            return NextStep(Action.REVERT_CHANGE, text)
+        good = f"the image {record.old.image!r}" if record.old.image else "the last good image"
+        text = (
+            f"Pin {good} in the node class of NodePool {self._pool}. Until then, Karpenter launches nodes"
+            f" with the image {record.new_image!r}, on which the failure happened."
+        )
+        if not self.nodes:
+            # The old nodes are Drifted under a third image too.
+            text += " If you have set a newer image instead, that shows only when a node has it."
+        return NextStep(Action.PIN_IMAGE, text)
+
+    def replacement(self, automatic: str = "") -> NextStep:
+        """Return the step that removes the faulty nodes after the correction.
+
+        ``automatic`` names a NodeClaim that noderotation replaces at any hour.
+        """
+        pool = self._obs.pool
+        done = "The image or template has been changed"
+        left = [claim for claim in self.nodes if claim.drifted and not claim.deleting]
+        # No rotation starts for a node that is NotReady.
+        if dead := next((claim for claim in left if self._is_dead(claim)), None):
+            text = f"{done}. Delete the faulty node, which is NotReady:"
+            return NextStep(Action.REPLACE_NODES, text, f"kubectl delete nodeclaim {dead.name}")
+        obstacles = find_obstacles(View(self._obs, self._view.reader))
+        if left and obstacles:
+            return obstacles[0].override or obstacles[0].step
+        handled = {automatic, *(lane.anchor for lane in pool.active_lanes)}
+        now = self._view.now
+        waiting = [c for c in left if c.name not in handled and not pool.is_urgent(c.name, now)]
+        if not waiting:
+            text = f"Wait. {done}, and the faulty nodes are being replaced. To follow that:"
+            return NextStep(Action.WAIT, text, f"noderotation status {self._pool} --watch")
+        selection = f"--claim {waiting[0].name}"
+        if self._has_new_image and waiting[0].revision.image == self._record.new_image:
+            selection = f"{self._pool} --image {quote(self._record.new_image)}"
+        text = f"{done}. Replace the faulty nodes now, without waiting for a window:"
+        return NextStep(Action.REPLACE_NODES, text, f"noderotation rotate {selection} --now")
+
+    def _is_dead(self, claim: Claim) -> bool:
+        with suppress(ReadError):
+            if claim.node_name == self._record.successor:
+                node = self._view.failures_reader.node(claim.node_name)
+                return node is not None and not node.ready
+        node = self._view.node_named(claim.node_name)
+        return node is not None and not node.ready

@@ -1,0 +1,138 @@
+"""Finds the workloads that a NodePool's rotations have affected, and reads how each is doing now."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import Final
+
+from hooks.rotation.context import View
+from hooks.rotation.health.controllers import Health, read_health, workloads_of_pods
+from hooks.rotation.health.evidence import new_claims
+from hooks.rotation.health.recovery import quote_cause, startup_allowance
+from hooks.rotation.health.verdict import Terms, judge
+from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import DEFAULT_POLICY
+from hooks.rotation.model.present import Condition, WorkloadState
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import VerificationRecord, Workload
+from hooks.rotation.move.terms import seconds
+from hooks.rotation.reports.failed_workloads import has_no_working_pod
+from hooks.rotation.successor.pod_requests import reschedulable_pods
+
+_MAX_NODES: Final = 10
+
+
+def recorded_failures(view: View) -> list[Workload]:
+    """Return the workloads that the NodePool records as failed. Those that may be down come first."""
+    pool = view.pool
+    returns = pool.returns.moves[::-1]
+    found = [each for entry in returns for each in entry.taken_down]
+    if pool.failures is not None:
+        found += pool.failures.move.workloads
+    found += (each.workload for each in reversed(pool.unrecovered.broken))
+    found += (each for entry in returns for each in entry.failed_workloads)
+    return found
+
+
+def affected_workloads(view: View) -> list[Workload]:
+    """Return the recorded failures, the workloads that are being moved, and those that fail on new nodes."""
+    found = recorded_failures(view)
+    for _, move in moves_in_progress(view):
+        found += (each.workload for each in move.workloads if each.since or each.failed_at)
+    for node in _new_nodes(view)[:_MAX_NODES]:
+        with suppress(ReadError):
+            pods = reschedulable_pods(view.failures_reader.pods_on(node))
+            # A Pod that is Ready after a single crash is no news.
+            troubled = (pod for pod in pods if not pod.ready or pod.restarts > 1)
+            found += workloads_of_pods(pod for pod in troubled if judge(pod, view.now).is_failing)
+    for record in _drains(view):
+        found += record.workloads
+    return found
+
+
+def moves_in_progress(view: View) -> Iterator[tuple[Claim, MoveState]]:
+    """Yield each old NodeClaim whose Pods are being moved or sent back, with the record of its move."""
+    for lane in view.pool.active_lanes:
+        claim = view.claim_named(lane.anchor)
+        if claim is not None and not claim.deleting and isinstance(claim.move, MoveState):
+            yield claim, claim.move
+
+
+def _drains(view: View) -> list[VerificationRecord]:
+    """Return the records of the drains that are running or being verified."""
+    deleting = {claim.name for claim in view.obs.claims if claim.deleting}
+    records = [lane.to_verify for lane in view.pool.lanes if lane.anchor in deleting]
+    records += (lane.verifying for lane in view.pool.lanes)
+    return [each for each in records if each is not None]
+
+
+def _new_nodes(view: View) -> list[str]:
+    pool = view.pool
+    nodes = [move.successor for _, move in moves_in_progress(view)]
+    if pool.failures is not None:
+        nodes += (claim.node_name for claim in new_claims(view.obs, pool.failures.move))
+    nodes += (entry.successor for entry in reversed(pool.returns.moves))
+    nodes += (host for rotation in pool.watch.rotations for host in rotation.hosts)
+    return [name for name in dict.fromkeys(nodes) if name]
+
+
+def read_states(view: View, workloads: Sequence[Workload], most: int) -> tuple[WorkloadState, ...]:
+    """Return the state of each workload. Only the first ``most`` are read, and the others are unknown."""
+    distinct = list({each.identity: each for each in workloads}.values())
+    states = [_read_state(view, each) for each in distinct[:most]]
+    states += (WorkloadState(each, Condition.UNKNOWN) for each in distinct[most:])
+    return tuple(states)
+
+
+def _read_state(view: View, workload: Workload) -> WorkloadState:
+    reader = view.failures_reader
+    try:
+        health = read_health(reader, workload)
+    except ReadError:
+        return WorkloadState(workload, Condition.UNKNOWN)
+    if not health.size:
+        return WorkloadState(workload, Condition.GONE)
+    timeout = (view.governance.policy or DEFAULT_POLICY).safety.recovery_timeout
+    terms = Terms(timeout, _time_to_start(view, workload))
+    verdicts = (judge(pod, view.now, terms) for pod in sorted(health.pods, key=lambda pod: pod.key))
+    failing = tuple(each.pod for each in verdicts if each.is_failing)
+    cause = ""
+    with suppress(ReadError):
+        cause = quote_cause(reader, workload, failing)
+    if has_no_working_pod(workload, health, view.now):
+        return WorkloadState(workload, Condition.DOWN, failing, cause)
+    # The Pods of a large workload are not listed.
+    if failing or cause or (health.unready and not health.pods):
+        return WorkloadState(workload, Condition.DEGRADED, failing, cause)
+    if _was_down(view, workload, health):
+        return WorkloadState(workload, Condition.WAS_DOWN)
+    return WorkloadState(workload, Condition.UP)
+
+
+def _time_to_start(view: View, workload: Workload) -> timedelta:
+    """Return how long the rotations in progress let a slow workload start."""
+    times = [startup_allowance(record, workload) for record in _drains(view)]
+    for _, move in moves_in_progress(view):
+        own = (each for each in move.workloads if each.workload.identity == workload.identity)
+        times += (seconds(each.limit) for each in own if each.failed_at is None)
+    return max(times, default=timedelta(0))
+
+
+def _was_down(view: View, workload: Workload, health: Health) -> bool:
+    """Return whether a recorded failure has left the workload without a Pod, and no Pod contradicts that."""
+    pool = view.pool
+    outages = [(each, entry.at) for entry in pool.returns.moves for each in entry.taken_down]
+    if pool.failures is not None:
+        outages += ((each, pool.failures.at) for each in pool.failures.move.workloads)
+    for failed, at in outages:
+        if failed.identity == workload.identity and health.pods and not workload.finite:
+            return not any(_was_ready(pod, at) for pod in health.pods)
+    return False
+
+
+def _was_ready(pod: Pod, at: datetime) -> bool:
+    return pod.ready and (pod.last_change or at) <= at
