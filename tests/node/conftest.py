@@ -62,6 +62,8 @@ def plane(registry: Registry) -> Iterator[ControlPlane]:
                 "--hostname-override=system",
                 f"--bind-address={layout.ADDRESS}",
                 "--proxy-mode=iptables",
+                # Otherwise a Pod would answer another Pod directly, and not from the Service's address.
+                "--masquerade-all",
                 "--healthz-bind-address=127.0.0.1:10256",
                 "--oom-score-adj=0",
                 # With zeros, kube-proxy leaves the kernel's conntrack settings unchanged.

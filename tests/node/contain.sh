@@ -30,6 +30,8 @@ ip link add "$bridge" address 02:00:00:00:00:01 type bridge
 ip address add "$address" dev "$bridge"
 ip link set "$bridge" up
 ip route add "$services" dev "$bridge"
+# A Pod reaches another Pod's Service through the bridge's address.
+echo 1 >/proc/sys/net/ipv4/ip_forward
 
 # The shell stays process 1, and reaps orphaned processes.
 "$@" &
