@@ -205,7 +205,8 @@ class ImageQuestion:
         pools = {age.pool for age in left}
         images = sorted({f"--image {shlex.quote(age.node.image_id)}" for age in left})
         target = pools.pop() if len(pools) == 1 else "--all-pools"
-        return f"To replace the nodes, run `noderotation rotate {target} {' '.join(images)}`."
+        command = f"noderotation rotate {target} {' '.join(images)}"
+        return f"Once the node class selects another image, run `{command}`."
 
     def _doubts(self, gaps: Sequence[Unknown]) -> Iterator[Unknown]:
         if "NodeClaim" in self.archive.missing_kinds:

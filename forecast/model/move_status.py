@@ -38,7 +38,8 @@ class PoolWait:
     def description(self) -> str:
         """Sentences that say why the nodes wait, and for what."""
         sentences = []
-        if self.until is not None:
+        # The wait for another revision outlasts the wait of this window.
+        if self.until is not None and self.blamed is None:
             sentences.append(
                 f"No node that can wait is rotated before {local(self.until, UTC)}, because"
                 f" {EVIDENCE_OF_RETURNS[self.points_to]}."

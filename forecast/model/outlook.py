@@ -98,6 +98,9 @@ def outlook_of(
     times: Sequence[datetime | None]
     if lane.lane.anchor is not None:
         times = timers.phase_limits
+    elif decision.reason is Reason.REPEATED_RETURNS and start is not None and start > now:
+        # The wait of all nodes ends with the window, but a wait for another image can follow it.
+        times = [start]
     elif blocker is not None and blocker.until is not None:
         times = [blocker.until]
     elif has_turn:

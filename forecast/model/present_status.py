@@ -122,7 +122,17 @@ def _late_nodes(
     if overdue := [each for each in status.overdue if each.claim in waiting]:
         first = overdue[0]
         what = f"has been past maxAge since {local(first.since, UTC)}"
-        yield _late_node(waiting[first.claim], what, first.cause, len(overdue))
+        late = _late_node(waiting[first.claim], what, first.cause, len(overdue))
+        limit = _end_of_reserve(status, waiting[first.claim])
+        yield late._replace(description=f"{late.description} {limit}".rstrip())
+
+
+def _end_of_reserve(status: PoolStatusReport, life: SimulatedNode) -> str:
+    """Return a sentence on how long the user has to unblock the node, or "" if there is no limit."""
+    for each in status.safety.skipped:
+        if each.claim == life.claim.name and each.last_chance is not None:
+            return f"From {local(each.last_chance, UTC)}, noderotation drains it anyway."
+    return "" if life.deadline is None else f"It expires on {local(life.deadline, UTC)}."
 
 
 def _late_node(life: SimulatedNode, what: str, cause: Cause, count: int) -> Obstacle:
@@ -146,4 +156,6 @@ def _remedy(claim: Claim, cause: Cause) -> NextStep:
             "Ask the team of the PodDisruptionBudget to allow one eviction: repair"
             " unready Pods, add a replica, or relax the budget."
         )
+        if first_pod := cause.detail.partition("; ")[0]:
+            advice += f" {causes.with_period(first_pod)}"
     return NextStep(Action.UNBLOCK, advice)

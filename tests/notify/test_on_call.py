@@ -97,3 +97,11 @@ def test_an_overdue_node_comes_first() -> None:
     opening = overdue().opening("81:00")
     assert "has been past maxAge since Thu 2026-12-10 00:00 UTC" in opening
     assert "Next step: Ask the team of the PodDisruptionBudget" in opening
+    assert "From Sun 2026-12-20 03:18 UTC, noderotation drains it anyway." in opening
+    assert "Pod db/db-0 is covered by PodDisruptionBudget db" in opening
+
+
+def test_the_status_after_a_return_names_only_the_time_of_the_next_attempt() -> None:
+    status = returned().status("01:50")
+    assert "RepeatedReturns  in 6d23h" in status
+    assert "is rotated before" not in status
