@@ -100,6 +100,11 @@ class DriftBudgets(NamedTuple):
         )
 
     @property
+    def always_block(self) -> bool:
+        """Whether Karpenter never replaces a Drifted node."""
+        return any(not each.schedule and not each.amount for each in self.budgets)
+
+    @property
     def has_pauses(self) -> bool:
         """Whether a schedule stops the replacements at certain times."""
         return any(each.schedule and not each.amount for each in self.budgets)

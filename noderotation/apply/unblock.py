@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from forecast.nodepool_budgets import parse_disruption
+from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
 from forecast.unblocking import unblocking_of
 from hooks import names
 from hooks.cluster.admin import AdminClient
@@ -36,9 +36,13 @@ def find_blocked(cluster: AdminClient) -> Unblocked:
     """Return the NodePools whose drift is blocked, and change nothing."""
     # The sweep has listed the NodePools too, and reports if that fails.
     with suppress(ClusterError):
-        pools = [parse_nodepool_file(each).pool for each in cluster.list_nodepools()]
-        return Unblocked(blocked=[pool.name for pool in pools if pool.drift_is_held])
+        pools = filter(_blocks_drift, cluster.list_nodepools())
+        return Unblocked(blocked=[each["metadata"]["name"] for each in pools])
     return Unblocked()
+
+
+def _blocks_drift(nodepool: object) -> bool:
+    return drift_budgets_of(parse_disruption(nodepool)).always_block
 
 
 def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
@@ -56,12 +60,17 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
         change = unblocking_of(
             parse_disruption(stored), pool.termination_grace_period, policies, datetime.now(UTC)
         )
-        is_blocked = pool.drift_is_held
+        is_blocked = _blocks_drift(stored)
         if change.removed:
             patch = {"spec": {"disruption": {"budgets": change.budgets}}}
             edit = Edit(names.NODEPOOL_KIND, pool.name, stored, patch)
             if _make(cluster, edit, result, dry_run=dry_run):
-                is_blocked = bool(change.other_blocks)
+                is_blocked = _blocks_drift(patch)
+            if not drift_budgets_of(parse_disruption(patch)).budgets:
+                result.notes.append(
+                    f"No other disruption budget of NodePool {pool.name} applies to drift, so Karpenter can"
+                    ' replace all drifted nodes at once. Add {nodes: "10%", reasons: [Drifted]}.'
+                )
         if is_blocked:
             result.blocked.append(pool.name)
         for budgets, effect in (

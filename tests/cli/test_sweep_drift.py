@@ -109,3 +109,24 @@ def test_a_refusal_does_not_stop_the_other_nodepools(server: StandIn, run: Run) 
     done = run(*UNBLOCK)
     assert (done.exit_code, budgets_in(server, "web")) == (1, [OWN])
     assert "still blocked in NodePool api," in done.stderr
+
+
+@pytest.mark.parametrize(
+    "own",
+    [
+        [DRIFT_BUDGET | BY_DAY, {"nodes": "0", "schedule": "0 17 * * *", "duration": "16h"}],
+        [OWN | {"schedule": "0 25 * * *", "duration": "1h"}],
+    ],
+)
+def test_endless_or_invalid_schedules_still_block_drift(
+    server: StandIn, run: Run, own: list[Object]
+) -> None:
+    put(server, with_budgets(*own, DRIFT_BUDGET))
+    done = run(*UNBLOCK)
+    assert (done.exit_code, budgets_in(server)) == (3, own)
+    assert "Drift is still blocked in NodePool api" in run("sweep").stderr
+
+
+def test_it_warns_if_no_budget_limits_drift_any_more(server: StandIn, run: Run) -> None:
+    put(server, with_budgets(OWN | {"reasons": ["Empty"]}, DRIFT_BUDGET))
+    assert "all drifted nodes at once" in run(*UNBLOCK, "--dry-run").stderr
