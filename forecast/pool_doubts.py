@@ -40,6 +40,8 @@ from hooks.rotation.successor.requirements import (
 from hooks.rotation.successor.taints import first_untolerated_taint
 
 _CAPACITY_TYPES: Final = ("on-demand", "spot")
+_PLATFORM_LABELS: Final = (names.ARCH_LABEL, names.OS_LABEL)
+_ARCHITECTURES: Final = ("amd64", "arm64")
 
 
 def doubts_about_pools(
@@ -57,8 +59,10 @@ def doubts_about_pools(
         if not any(claim.node_name in lost for claim in fleet.claims_of(old.name)):
             yield from islice(_limit_doubts(fleet, old, new), 1)
             yield from islice(_template_doubts(fleet, old, new, claims), 1)
+            yield from islice(_architecture_doubts(fleet, old, new), 1)
     yield from islice(_spare_node_doubts(fleet, stranded), 1)
     yield from islice(_displacement_doubts(before.fleet, fleet), 1)
+    yield from islice(_destination_doubts(before.fleet, fleet), 1)
     yield from islice(_later_node_doubts(before.fleet, after), 1)
     yield from islice(_attraction_doubts(before.fleet, after), 1)
 
@@ -81,14 +85,44 @@ def _size_of(fleet: Fleet, claims: Iterable[Claim]) -> Resources:
 def _limit_doubts(fleet: Fleet, old: Pool, new: Pool) -> Iterator[str]:
     if new.limits == old.limits or is_retired(new):
         return
-    used = max_resources(new.used, _size_of(fleet, fleet.claims_of(new.name)))
+    claims = fleet.claims_of(new.name)
+    used = max_resources(new.used, _size_of(fleet, claims))
     for name, limit in new.limits.items():
-        if limit != old.limits.get(name) and used.get(name, 0) > limit:
+        if limit == old.limits.get(name):
+            continue
+        largest_node = max((_size_of(fleet, [claim]).get(name, 0) for claim in claims), default=0)
+        if used.get(name, 0) > limit:
             yield (
                 f"NodePool {new.name} uses {format_quantity(used[name])} {name}, but its limit becomes"
                 f" {format_quantity(limit)}. Karpenter then replaces only some nodes, and workloads can go"
                 " down for good. The forecast does not model which Pods stay Pending."
             )
+        elif not new.used and used.get(name, 0) + largest_node > limit:
+            yield (
+                f"The new limit for {name} may leave no capacity for a successor, but NodePool {new.name}"
+                " has no status.resources in the input. Dump the NodePool with its status."
+            )
+
+
+def _architecture_doubts(fleet: Fleet, old: Pool, new: Pool) -> Iterator[str]:
+    """Yield a doubt if Pods can get a further architecture. Such a change drifts no node."""
+    for architecture in _ARCHITECTURES:
+        was_allowed = allows_label(old, names.ARCH_LABEL, architecture)
+        if was_allowed or not allows_label(new, names.ARCH_LABEL, architecture):
+            continue
+        rule = Requirement(names.ARCH_LABEL, "In", (architecture,))
+        narrowed = replace(new, requirements=(*new.requirements, rule))
+        for claim in fleet.claims_of(new.name):
+            if any(not why_unsuitable(fleet, narrowed, pod) for pod in _pods_of(fleet, claim)):
+                yield (
+                    f"NodePool {new.name} can now get {architecture} nodes. The forecast does not know"
+                    " whether your container images run on them."
+                )
+
+
+def allows_label(pool: Pool, key: str, value: str) -> bool:
+    """Return whether the NodePool's requirements allow a node with this well-known label."""
+    return all(labels_satisfy(rule, {key: value}) for rule in pool.requirements if rule.key == key)
 
 
 def _template_doubts(fleet: Fleet, old: Pool, new: Pool, claims: Sequence[Claim]) -> Iterator[str]:
@@ -122,12 +156,22 @@ def _template_doubts(fleet: Fleet, old: Pool, new: Pool, claims: Sequence[Claim]
 
 
 def _daemon_doubts(fleet: Fleet, old: Pool, new: Pool, node: Node) -> Iterator[str]:
-    added = [taint for taint in new.taints if taint not in old.taints]
+    added = tuple(taint for taint in new.taints if taint not in old.taints)
     for pod in fleet.pods_on(node.name):
-        if pod.is_daemon and (taint := first_untolerated_taint(pod, added)):
+        if not pod.is_daemon:
+            continue
+        # The DaemonSet controller pins each Pod to its node, which says nothing about the next node.
+        unpinned = replace(pod, required_node_terms=())
+        if taint := first_untolerated_taint(pod, added):
+            problem = f"does not tolerate the taint {taint}"
+        elif why_unsuitable(fleet, old, unpinned):
+            continue
+        else:
+            problem = why_unsuitable(fleet, new, unpinned)
+        if problem:
             yield (
-                f"{pod.controller_kind} {pod.namespace}/{pod.controller_name} does not tolerate the taint"
-                f" {taint}. The forecast does not know whether NodePool {new.name} works without it."
+                f"{pod.controller_kind} {pod.namespace}/{pod.controller_name} {problem}. The forecast"
+                f" does not know whether NodePool {new.name} works without it."
             )
 
 
@@ -137,7 +181,7 @@ def _topology_doubts(pool: Pool, pods: Sequence[Pod], keys: Collection[str]) -> 
             if term.topology_key in keys:
                 yield (
                     f"Pod {pod.key} is placed relative to other Pods by {term.topology_key}, and NodePool"
-                    f" {pool.name} no longer offers its value. The forecast does not model whether the"
+                    f" {pool.name} will not offer its present value. The forecast does not model whether the"
                     " Pod gets a node."
                 )
 
@@ -146,10 +190,10 @@ def _machine_doubts(
     fleet: Fleet, pool: Pool, rule: Requirement, pods: Sequence[Pod]
 ) -> Iterator[str]:
     """Yield a doubt if the Pods need another kind of machine, and no existing node shows that it suits."""
-    if rule.key in {names.ARCH_LABEL, names.OS_LABEL}:
+    if rule.key in _PLATFORM_LABELS:
         yield (
-            f"The nodes of NodePool {pool.name} get another {rule.key}. The forecast does not know whether"
-            " your container images run on them."
+            f"Pods get nodes with another {rule.key} in NodePool {pool.name}. The forecast does not know"
+            " whether your container images run on them."
         )
     # Karpenter sets the user's own labels on any machine.
     if not is_known_to_karpenter(rule.key, ()):
@@ -168,7 +212,7 @@ def _machine_doubts(
         )
         if not any(not is_about_type or _suits_type(pod, node) for node in examples):
             yield (
-                f"No existing node both meets the new requirement of NodePool {pool.name} for {rule.key}"
+                f"No existing node both meets the requirement of NodePool {pool.name} for {rule.key}"
                 f" and suits Pod {pod.key}. The forecast does not know which machines your cloud offers."
             )
 
@@ -249,6 +293,25 @@ def _displacement_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
             )
 
 
+def _destination_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
+    """Yield a doubt if a Pod has to leave its NodePool, and no other is known to have a machine for it."""
+    for pod, _, others in displaced_pods(before, after):
+        doubts = [next(_move_doubts(after, pod, after.node_pools[name]), "") for name in others]
+        if all(doubts):
+            yield doubts[0]
+
+
+def _move_doubts(fleet: Fleet, pod: Pod, destination: Pool) -> Iterator[str]:
+    node = fleet.node(pod.node_name) or Node(pod.node_name)
+    for rule in destination.requirements:
+        # A handwritten Node may lack these labels, which does not show that the platform changes.
+        if rule.key in _PLATFORM_LABELS and rule.key not in node.labels:
+            continue
+        if not labels_satisfy(rule, node.labels):
+            yield from _topology_doubts(destination, [pod], {rule.key})
+            yield from _machine_doubts(fleet, destination, rule, [pod])
+
+
 def _later_node_doubts(before: Fleet, after: Report) -> Iterator[str]:
     """Yield a doubt if the plan drains displaced Pods again, by the settings of the wrong NodePool."""
     pools = after.fleet.node_pools
@@ -275,23 +338,23 @@ def _can_grow(pool: Pool, size: Resources) -> bool:
 
 
 def _attraction_doubts(before: Fleet, after: Report) -> Iterator[str]:
-    """Yield a doubt if Karpenter drains a node, and may now prefer another NodePool for its Pods."""
+    """Yield a doubt if Karpenter may now prefer another NodePool for the Pods of a node."""
     fleet = after.fleet
     if list(map(_offer_of, before.pools())) == list(map(_offer_of, fleet.pools())):
         return
     drained = {e.life.origin for e in after.comparison.expected.drains if e.life.rotation is None}
-    for claim in map(fleet.claims.__getitem__, sorted(drained)):
+    for claim in fleet.claims.values():
         for pod in _pods_of(fleet, claim):
             pools = suitable_pools(fleet, pod)
             if len(pools) <= 1 or all(pool.name != claim.pool for pool in pools):
                 continue
             old = _heaviest(suitable_pools(before, pod))
             new = _heaviest(pools)
-            if (
-                new != old
-                and (others := new - {claim.pool})
-                and (others - old or claim.pool not in new)
-            ):
+            others = new - {claim.pool}
+            # Consolidation and rollouts move Pods to a heavier NodePool, even if the plan has no drain.
+            is_outweighed = new != old and claim.pool not in new
+            has_new_rival = claim.name in drained and bool(others - old)
+            if is_outweighed or has_new_rival:
                 yield (
                     f"Karpenter may now replace nodes of NodePool {claim.pool} in NodePool {min(others)}."
                     " The forecast does not model that choice."

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from itertools import chain, islice
 from math import ceil
 from typing import Final, NamedTuple
 
@@ -13,7 +14,7 @@ from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.provisioning import why_stranded
 from forecast.model.simulated_node import Assumptions
-from forecast.pool_doubts import displaced_pods, doubts_about_pools
+from forecast.pool_doubts import allows_label, displaced_pods, doubts_about_pools
 from forecast.report import Report, build_report
 from forecast.selection import Question, SelectionError, narrow, nothing_of, select
 from forecast.snapshot import Snapshot
@@ -25,7 +26,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.successor.requirements import labels_satisfy
+from hooks.rotation.policy.schedule import duration_or_none
 
 _DAYS_TO_CATCH_UP: Final = 7
 
@@ -55,11 +56,18 @@ class WhatIf:
 
     @property
     def new_findings(self) -> list[Row]:
-        """The problems with settings that the change causes, in the NodePools that had a policy before."""
+        """The problems with settings that the change causes."""
         before = self.before
         known = {(row.finding.code, row.pool or row.policy) for row in before.findings}
-        rows = (e for e in self.after.findings if (e.finding.code, e.pool or e.policy) not in known)
-        return [e for e in rows if (before.policy_of(e.pool) if e.pool else before.has_policy)]
+        rows = []
+        for row in self.after.findings:
+            # Without a policy nothing is checked, so a finding may be older than the change.
+            was_checked = before.has_policy
+            if row.pool and row.pool in before.fleet.node_pools:
+                was_checked = before.policy_of(row.pool) is not None
+            if was_checked and (row.finding.code, row.pool or row.policy) not in known:
+                rows.append(row)
+        return rows
 
     def narrowed(self, question: Question) -> WhatIf:
         """Return the part of both forecasts that the user asks about."""
@@ -103,6 +111,8 @@ def build_reports(
         doubts.append("Too many nodes expire to compare the whole period. Use a shorter --for.")
     doubts += _budget_doubts(before.fleet, after.fleet)
     doubts += _period_doubts(before, after)
+    if not stranded:
+        doubts += islice(_grace_doubts(before.fleet, after), 1)
     caveats = list(dict.fromkeys(_caveats(before, after)))
     return after, WhatIf(before, after, proposal.changes, doubts, stranded, caveats)
 
@@ -123,6 +133,24 @@ def _period_doubts(before: Report, after: Report) -> Iterator[str]:
         yield f"The plan ends before a new exclusion does. Add --for {days + _DAYS_TO_CATCH_UP}d."
 
 
+def _grace_doubts(before: Fleet, after: Report) -> Iterator[str]:
+    """Yield a doubt if a new terminationGracePeriod matters to a Pod only after the plan's end."""
+    drained_again = {e.life.origin for e in after.comparison.expected.drains if e.life.generation}
+    for replica in chain.from_iterable(after.comparison.replicas.values()):
+        claim = replica.claim
+        if claim is None or claim.name in drained_again or claim.pool not in before.node_pools:
+            continue
+        old = duration_or_none(before.node_pools[claim.pool].termination_grace_period)
+        new = duration_or_none(after.fleet.node_pools[claim.pool].termination_grace_period)
+        is_cut_short = new is not None and replica.pod.grace >= new
+        if old != new and (is_cut_short or replica.lasting_blocker):
+            yield (
+                f"The terminationGracePeriod of NodePool {claim.pool} decides when Pod {replica.pod.key}"
+                " is force-deleted. Only new nodes get the new value, and the plan ends before the Pod's"
+                " next node is drained. Try a longer --for."
+            )
+
+
 def _caveats(before: Report, after: Report) -> Iterator[str]:
     if displaced := list(displaced_pods(before.fleet, after.fleet)):
         pools = sorted({name for _, _, others in displaced for name in others})
@@ -133,6 +161,11 @@ def _caveats(before: Report, after: Report) -> Iterator[str]:
     for pool in before.fleet.pools():
         if _allows_spot(after.fleet.node_pools[pool.name]) and not _allows_spot(pool):
             yield f"NodePool {pool.name} can get Spot nodes, whose interruptions no forecast counts."
+        if any(taint not in pool.taints for taint in after.fleet.node_pools[pool.name].taints):
+            yield (
+                "The forecast knows only the Pods that run now. Check your CronJobs and workloads without"
+                f" replicas against the new taint of NodePool {pool.name}."
+            )
     for each in after.plan.pools:
         old = before.policy_of(each.pool.name)
         new = each.policy
@@ -147,8 +180,7 @@ def _caveats(before: Report, after: Report) -> Iterator[str]:
 
 
 def _allows_spot(pool: Pool) -> bool:
-    rules = (rule for rule in pool.requirements if rule.key == names.CAPACITY_TYPE_LABEL)
-    return all(labels_satisfy(rule, {rule.key: "spot"}) for rule in rules)
+    return allows_label(pool, names.CAPACITY_TYPE_LABEL, "spot")
 
 
 def _first_zone(fleet: Fleet) -> str | None:

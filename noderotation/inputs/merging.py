@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
+from forecast.nodepool_budgets import parse_disruption
 from forecast.ownership import RELEASE_NAME, manager_of
 from hooks import names
 from hooks.protocol.karpenter import defaults_of
@@ -130,7 +131,9 @@ def _deployed_fields(stored: Json) -> list[Path] | None:
     entries = _managers_of(stored)
     managers = {str(each.get("manager")) for each in entries}
     appliers = {str(each.get("manager")) for each in entries if each.get("operation") == "Apply"}
-    tools = managers & {"helm", "helm-controller"} | appliers & {"argocd-controller", _FLUX_MANAGER}
+    tools = managers & {"helm", "helm-controller"}
+    # After a client-side apply by Argo CD, kubectl's record of the last manifest decides.
+    tools |= appliers & {"argocd-controller", _FLUX_MANAGER}
     if _FLUX_MANAGER in tools:
         # Flux takes over whatever kubectl has written.
         tools |= {name for name in managers if name.startswith("kubectl")}
@@ -238,7 +241,7 @@ def _compared(value: Json) -> Json:
     if value.get("kind") != names.NODEPOOL_KIND:
         return result
     disruption = {
-        "budgets": [{"nodes": "10%"}],
+        "budgets": list(parse_disruption(None).budgets),
         "consolidateAfter": "0s",
         "consolidationPolicy": "WhenEmptyOrUnderutilized",
     }

@@ -102,7 +102,7 @@ def _unmodelled_items(old: Json, new: Json, path: Path) -> Iterator[str]:
     yield from (f"{field}[].{key}" for key in sorted(keys - _ITEM_FIELDS[path[-1]]))
     if path[-1] == "budgets" and any((e in before) != (e in after) for e in (*before, *after)):
         old_drift, new_drift = (drift_budgets_of(parse_disruption(pool)) for pool in (old, new))
-        if old_drift == new_drift:
+        if old_drift == new_drift or (old_drift.always_block and new_drift.always_block):
             yield f"{field} for consolidation"
 
 

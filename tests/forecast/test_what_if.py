@@ -420,3 +420,78 @@ def test_spot_nodes_and_a_change_of_policy_are_pointed_out(plan: Plan) -> None:
     assert "special in place of nightly" in str(
         compared(plan, cluster(special), labelled)["warnings"]
     )
+
+
+ARCH = "kubernetes.io/arch"
+TIER_AGENT = merged(AGENT, {"spec": {"nodeSelector": {"tier": "web"}}})
+
+
+def spare(key: str, value: str) -> Object:
+    return dict(merged(pool("spare"), {"spec": requiring(key, value)["spec"]}))
+
+
+@pytest.mark.parametrize(
+    ("objects", "manifest", "named"),
+    [
+        (cluster(spare(ARCH, "arm64")), TAINT, "your container images"),
+        (cluster(spare(ARCH, "arm64")), edit(POOL, limits={"cpu": "0"}), "your container images"),
+        (cluster(spare(TYPE, "t3.nano")), TAINT, "which machines your cloud offers"),
+        (cluster(spare(ZONE, "b"), topologySpreadConstraints=SPREAD), TAINT, "relative to other"),
+        (cluster(), requiring(ARCH, "amd64", "arm64"), "your container images"),
+        (cluster(), template(requirements=[]), "your container images"),
+        (
+            cluster(TIER_AGENT),
+            edit(POOL, template={"metadata": {"labels": {"tier": "db"}}}),
+            "DaemonSet shop/cni",
+        ),
+        (
+            cluster(),
+            edit(POOL, disruption={"budgets": [{"nodes": "50%"}, *NO_DRIFT["budgets"]]}),
+            "for consolidation",
+        ),
+        (cluster(), pool("spot", weight=50), "in NodePool spot"),
+        (cluster(), edit(POOL, limits={"cpu": "4"}), "status.resources"),
+        (
+            cluster(terminationGracePeriodSeconds=600),
+            template(terminationGracePeriod="1m"),
+            "longer --for",
+        ),
+        (cluster(budget("web")), template(terminationGracePeriod=None), "longer --for"),
+    ],
+)
+def test_an_effect_that_no_number_shows_gets_no_verdict(
+    plan: Plan, objects: list[Object], manifest: Object, named: str
+) -> None:
+    assert named in " ".join(compared(plan, objects, manifest)["cannotTell"])
+
+
+@pytest.mark.parametrize(
+    ("objects", "manifest"),
+    [
+        (cluster(spare(ARCH, "arm64"), nodeSelector={ARCH: "amd64"}), TAINT),
+        (cluster(spare(TYPE, "m5.large")), TAINT),
+        (cluster(spare(TYPE, "t3.nano"), pool("other")), TAINT),
+        (cluster(nodeSelector={ARCH: "amd64"}), requiring(ARCH, "amd64", "arm64")),
+        (cluster(TIER_AGENT), template(terminationGracePeriod="2h")),
+        (cluster(), edit(POOL, limits={"cpu": "6"})),
+    ],
+)
+def test_a_similar_change_with_a_known_effect_gets_a_verdict(
+    plan: Plan, objects: list[Object], manifest: Object
+) -> None:
+    assert compared(plan, objects, manifest)["cannotTell"] == []
+
+
+def test_a_longer_plan_shows_the_effect_of_a_grace_period(plan: Plan) -> None:
+    objects = cluster(terminationGracePeriodSeconds=600)
+    result = compared(plan, objects, template(terminationGracePeriod="1m"), flags="--for 30d")
+    assert result["verdict"] == "worse"
+
+
+def test_a_new_nodepool_without_the_drift_budget_causes_a_warning(plan: Plan) -> None:
+    assert said(plan(cluster(), pool("more"))).startswith("The change causes a new warning.")
+
+
+def test_a_new_taint_is_checked_only_against_running_pods(plan: Plan) -> None:
+    objects = cluster(tolerations=[{"operator": "Exists"}])
+    assert "Check your CronJobs" in said(plan(objects, TAINT))
