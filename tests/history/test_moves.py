@@ -88,7 +88,9 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
     times = record["times"]
     assert (record["outcome"], record["mode"]) == ("Failed", "MoveFirst")
     assert times["successorReadyAt"] < times["returnedAt"] <= times["endedAt"]
-    assert record["message"].startswith("The new Pod of Deployment ")
+    outage, failure = record["message"].split(". ")[:2]
+    assert " down when the move went back" in outage
+    assert failure.startswith("The new Pod of Deployment ")
 
     dump = tmp_path / "history.json"
     dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))

@@ -88,9 +88,7 @@ def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools
     (halted,) = stage.told("RotationHalted")
     assert (len(_deleted(stage)), len(world.claims())) == (1, 4)
     assert f"did not recover: Deployment {NAMESPACE}/{label(broken, 'app')}" in halted
-    assert (
-        "Karpenter still replaces expired nodes and adds nodes. Pin the last good image" in halted
-    )
+    assert "Next step: Pin the last good image" in halted
 
     set_image(world, None)
     stage.rotate({"parallelism": 4, "cooldownAfter": "30s"}, safety=DEFAULTS)

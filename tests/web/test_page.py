@@ -44,7 +44,7 @@ def test_the_first_screen_tells_of_a_halt_and_how_to_end_it(page: Page, tmp_path
     expect(page.get_by_role("heading", level=1)).to_contain_text("NodePool api is halted")
     first_card = page.locator(".cards article").first
     expect(first_card).to_be_in_viewport()
-    for text in ("ReplicaSet shop/web-5d8", "ami-bad", "noderotation resume api"):
+    for text in ("ReplicaSet shop/web-5d8", "ami-bad", "noderotation status api"):
         expect(first_card).to_contain_text(text)
 
 

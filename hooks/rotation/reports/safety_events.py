@@ -29,7 +29,6 @@ from hooks.rotation.reports.present.workloads import recorded_failures
 from hooks.rotation.state.halt import (
     describe_failure,
     describe_halt,
-    describe_origin,
     name_workloads,
     status_advice,
 )
@@ -109,13 +108,16 @@ def halted_event(view: View, failures: FailedRotations) -> EmitEvent:
     present = present_of(current, recorded_failures(current))
     # A long message loses its middle, so the workloads and the step are at its ends.
     step = f"Next step: {present.step.message}"
-    parts = (*present.describe_workloads(), present.cause, *present.stops, step)
-    event = replace(event, note=" ".join(filter(None, parts)))
     if view.now - failures.at >= EVENT_REPEAT_PERIOD:
-        return event
+        parts = (*present.describe_workloads(), present.cause, *present.stops, step)
+        return replace(event, note=" ".join(filter(None, parts)))
+    # The record is still news, and has the evidence for the halt, which the Pods alone do not show.
+    origin = f"Rotations are halted. {describe_failure(failures)}"
+    if failures.deadline is not None:
+        origin += f" The next node expires at {format_timestamp(failures.deadline)}."
+    event = replace(event, note=" ".join((*present.describe_workloads(), origin, step)))
     title = f"NodePool {pool.name} is halted"
-    details = f"{present.cause} {describe_origin(failures)}".lstrip()
-    notice = Notice(title, status_advice(pool.name), details=details)
+    notice = Notice(title, status_advice(pool.name), details=describe_failure(failures))
     return replace(event, notice=notice)
 
 
