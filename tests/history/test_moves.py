@@ -99,7 +99,7 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
         arguments = [*words, str(dump), f"--at={stage.now().isoformat()}"]
         return " ".join(CliRunner().invoke(group, arguments, catch_exceptions=False).stdout.split())
 
-    assert "1 returned move: The new Pod of Deployment" in printed("history")
+    assert f"1 returned move: {outage}. The new Pod of Deployment" in printed("history")
     assert ", went back " in printed("history", "--node", claim)
     assert "Failed attempt: The new Pod of Deployment" in printed("report", "--max-age=2m")
 

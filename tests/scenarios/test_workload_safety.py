@@ -88,7 +88,8 @@ def test_a_bad_image_costs_one_node_and_a_fixed_image_ends_the_halt(stage: Pools
     (halted,) = stage.told("RotationHalted")
     assert (len(_deleted(stage)), len(world.claims())) == (1, 4)
     assert f"did not recover: Deployment {NAMESPACE}/{label(broken, 'app')}" in halted
-    assert "Next step: Pin the last good image" in halted
+    # This provider reports no image that could be pinned.
+    assert "Next step: Revert the latest change to NodePool pa or its node class." in halted
 
     set_image(world, None)
     stage.rotate({"parallelism": 4, "cooldownAfter": "30s"}, safety=DEFAULTS)
