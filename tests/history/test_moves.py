@@ -101,7 +101,7 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
 
     assert f"1 returned move: {outage}. The new Pod of Deployment" in printed("history")
     assert ", went back " in printed("history", "--node", claim)
-    assert "Failed attempt: The new Pod of Deployment" in printed("report", "--max-age=2m")
+    assert f"Failed attempt: {outage}. The new Pod of" in printed("report", "--max-age=2m")
 
 
 ROTATING = with_lane(POOL, anchor=CLAIM.name, anchor_uid=CLAIM.uid)
