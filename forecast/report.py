@@ -23,6 +23,7 @@ from forecast.model.overdue import overdue_nodes
 from forecast.model.plan import Plan, PoolPlan, build_plan
 from forecast.model.pod_risks import PodRisk, find_pod_risks
 from forecast.model.policy_changes import SHORT_OF_TIME
+from forecast.model.present_status import describe_down
 from forecast.model.safety_status import (
     broken_workloads_of,
     describe_broken,
@@ -295,6 +296,9 @@ def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
             continue
         if each.halt is not None:
             message = describe_halt(pool.name, each.halt)
+            # The plan itself counts only the outages that have yet to begin.
+            if down := describe_down(fleet, pool, plan.now):
+                message = f"{down} {message}"
             if trial := describe_trial(each.halt):
                 message += f" {trial} The plan shows what happens if they do not."
             yield check_report.Row(Finding("fatal", Reason.HALTED, message), policy.name, pool.name)

@@ -16,8 +16,9 @@ from forecast.wording import counted, local
 from hooks.rotation.checks.start import CANDIDATE_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, View
 from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.present import Action, NextStep, Present
+from hooks.rotation.model.present import Action, Condition, NextStep, Present
 from hooks.rotation.model.reasons import Reason, SkipReason
 from hooks.rotation.policy.due import mode_for
 from hooks.rotation.reports.failed_workloads import EXPIRY_NOTICE
@@ -42,11 +43,7 @@ def present_status_of(
 ) -> Present:
     """Return what ``noderotation status`` begins with. ``lives`` are the NodePool's simulated nodes."""
     view = View(fleet.observation(fleet.node_pools[status.pool], now), fleet)
-    workloads = affected_workloads(view)
-    present = present_of(view, workloads, _MAX_WORKLOADS)
-    # In an input without Pods, every workload would look down. The call above has asked for the Pods.
-    if not any(fleet.pods.values()):
-        present = present_of(view, workloads, most=0)
+    present = _present_in(fleet, view)
     if status.policy is None:
         return present
     obstacles = [*_standstills(status), *_late_nodes(status, lives, now)]
@@ -62,6 +59,21 @@ def present_status_of(
         step = blocked.step
     stops = (*present.stops, *(each.description for each in obstacles))
     return replace(present, stops=stops, step=step)
+
+
+def describe_down(fleet: Fleet, pool: Pool, now: datetime) -> str:
+    """Return a sentence that names what the NodePool's rotations have left down, or "" if nothing is."""
+    present = _present_in(fleet, View(fleet.observation(pool, now), fleet))
+    return next(present.describe_workloads()) if present.titles(Condition.DOWN) else ""
+
+
+def _present_in(fleet: Fleet, view: View) -> Present:
+    workloads = affected_workloads(view)
+    present = present_of(view, workloads, _MAX_WORKLOADS)
+    # In an input without Pods, every workload would look down. The call above has asked for the Pods.
+    if not any(fleet.pods.values()):
+        return present_of(view, workloads, most=0)
+    return present
 
 
 def _blocked_trial(view: View, status: PoolStatusReport) -> Obstacle | None:

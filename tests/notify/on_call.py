@@ -55,7 +55,10 @@ class Shift:
         return json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
 
     def status(self, time: str, *flags: str) -> str:
-        words = ["status", "-f", "-", "--at", stamp(MONDAY + clock(time)), *flags]
+        return self.run("status", time, *flags)
+
+    def run(self, command: str, time: str, *flags: str) -> str:
+        words = [command, "-f", "-", "--at", stamp(MONDAY + clock(time)), *flags]
         return CliRunner().invoke(group, words, self.dump(time), catch_exceptions=False).stdout
 
     def opening(self, time: str) -> str:

@@ -70,6 +70,11 @@ def test_an_hour_after_the_pin_the_next_step_is_the_rollback() -> None:
         assert "noderotation rotate twin --image second --now" in text
 
 
+def test_the_plan_of_a_halted_nodepool_names_what_is_down_already() -> None:
+    plan = halted("06:00").run("plan", "07:15", "--next-window")
+    assert "Down now: StatefulSet db/db, Deployment web/web." in plan
+
+
 def test_nobody_has_to_act_while_the_faulty_node_is_replaced() -> None:
     night = halted_by_a_drain(pin("02:00"))
     assert "Pin" not in night.status("02:01")
