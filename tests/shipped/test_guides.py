@@ -22,8 +22,6 @@ from tests.support.waiting import wait_until
 NOON, NIGHT = 12, 3
 PATIENCE = 25.0
 """Karpenter looks for nodes to disrupt every ten seconds, and begins with drift without further checks."""
-UNDECIDABLE = {"hook-calls", "sync-errors", "metacontroller-image"}
-"""Metacontroller's errors from the start count for ten minutes, and its Pod has no real image here."""
 
 
 def zone_at(hour: int) -> str:
@@ -53,9 +51,7 @@ class Reader:
         output = self.user.run(f"{{\n{commands}}} 2>&1")
         if "doctor" in commands:
             checks = json.loads(self.user.run("cat doctor"))["checks"]
-            assert {e["status"] for e in checks if e["check"] not in UNDECIDABLE} == {"passed"}, (
-                checks
-            )
+            assert {each["status"] for each in checks} == {"passed"}, checks
         return output
 
     def run_steps(self, summary: str, need: str) -> int:
@@ -73,8 +69,9 @@ class Reader:
         time.sleep(PATIENCE)
         assert self.claims() == old
         assert "deletionTimestamp" not in self.user.run("kubectl get nodeclaims --output=json")
-        # Only the pauses are shortened, which would otherwise take a quarter of an hour.
-        quick = {"spec": {"surge": {"cooldownAfter": "0s"}, "safety": {"canarySoak": "5s"}}}
+        # Only the pauses are shortened, which would otherwise take a day.
+        pauses = {"surge": {"cooldownAfter": "0s"}, "safety": {"canarySoak": "5s"}}
+        quick = {"spec": pauses | {"drift": {"soak": None}}}
         night = [
             {
                 "op": "replace",
@@ -111,10 +108,8 @@ def pools(plane: ControlPlane, kubelet: Kubelet) -> list[World]:
 
 @pytest.fixture
 def reader(user: Shell, pools: list[World]) -> Iterator[Reader]:
-    default = {"spec": {"disruption": {"budgets": [{"nodes": "10%"}]}}}
     for pool in pools:
         pool.await_settled()
-        pool.api.patch("NodePool", pool.name, default)
     yield Reader(user, pools)
     user.follow(UPGRADE, "Remove with Helm")
 
@@ -126,7 +121,8 @@ def test_the_production_guide(reader: Reader) -> None:
     reader.follow(PRODUCTION, "3. Do a dry run")
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
     assert "OutsideWindow" in reader.follow(PRODUCTION, "4. Enable one NodePool")
-    assert reader.run_steps(summary, "Optional") == 1
+    assert reader.run_steps(summary, "Optional") == 0, "nodes that never expire need no reserve"
+    reader.pools[0].amend_template(terminationGracePeriod="3h")
 
     summary = reader.user.run(
         f"noderotation suggest --timezone {zone_at(NOON)} 2>&1 >policies.yaml"

@@ -141,6 +141,14 @@ def test_by_helm_a_rotation_outlasts_gitops_an_upgrade_and_a_rollback(
     wait_until("the end", lambda: old not in world.claims() and not trial.anchor(), LONGEST)
     assert annotation(world.pool(), "noderotation.io/last-rotation-at")
 
+    operator = source("prometheus-operator", "github.com/prometheus-operator/prometheus-operator")
+    for kind in ("servicemonitors", "prometheusrules"):
+        crd = operator / f"example/prometheus-operator-crd/monitoring.coreos.com_{kind}.yaml"
+        user.run(f"kubectl create -f '{crd}'")
+    await_kinds(user)
+    user.follow(START, "Turn on the alerts")
+    assert user.run("kubectl get prometheusrules -A -l release=kube-prometheus-stack -o name")
+
     user.follow(UPGRADE, "Remove with Helm")
     assert trial.leftovers() == []
     assert (
