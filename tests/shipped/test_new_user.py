@@ -14,7 +14,7 @@ from hooks.drain.consequences import PROBE_ANSWER
 from hooks.names import PROBE_POD
 from simulator.verdict.queries import ANCHOR, annotation
 from tests.e2e.control_plane import ControlPlane
-from tests.e2e.programs import source
+from tests.e2e.programs import aws_provider_source, source
 from tests.e2e.world import World
 from tests.manifest_files import HOOKS, SYSTEM
 from tests.shipped.kubelet import ENGINE, Kubelet
@@ -263,6 +263,8 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user.run(
         f"kubectl create ns argocd; kubectl create -f {argo}/manifests/crds/application-crd.yaml"
     )
+    node_classes = aws_provider_source() / "pkg/apis/crds/karpenter.k8s.aws_ec2nodeclasses.yaml"
+    user.run(f"kubectl create -f '{node_classes}'")
     await_kinds(user)
     for page in PAGES:
         for block in blocks(page, "yaml"):
