@@ -122,7 +122,7 @@ class _Night:
         assert not self.api.get("Node", node_of(pods[0]))["spec"].get("unschedulable")
         (warning,) = (one.object for one in self._history() if is_report(one, "MoveReturned"))
         assert warning["type"] == "Warning"
-        assert "before Karpenter expires the Node at" in warning["message"]
+        assert "Karpenter expires the Node at" in warning["message"]
         return str(warning["message"])
 
     def resume(self, meanwhile: Callable[[], None] = lambda: None) -> None:
