@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
-from typing import Final
+from typing import Final, TypeAlias
 
 from forecast.model.fleet import Fleet
 from forecast.model.provisioning import as_pending, suitable_pools, why_unsuitable
@@ -42,6 +42,7 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 _CAPACITY_TYPES: Final = ("on-demand", "spot")
 _PLATFORM_LABELS: Final = (names.ARCH_LABEL, names.OS_LABEL)
 _ARCHITECTURES: Final = ("amd64", "arm64")
+_Displaced: TypeAlias = tuple[Pod, Claim, tuple[str, ...]]
 
 
 def doubts_about_pools(
@@ -61,9 +62,10 @@ def doubts_about_pools(
             yield from islice(_template_doubts(fleet, old, new, claims), 1)
             yield from islice(_architecture_doubts(fleet, old, new), 1)
     yield from islice(_spare_node_doubts(fleet, stranded), 1)
-    yield from islice(_displacement_doubts(before.fleet, fleet), 1)
-    yield from islice(_destination_doubts(before.fleet, fleet), 1)
-    yield from islice(_later_node_doubts(before.fleet, after), 1)
+    displaced = list(displaced_pods(before.fleet, fleet))
+    yield from islice(_displacement_doubts(displaced, fleet), 1)
+    yield from islice(_destination_doubts(displaced, fleet), 1)
+    yield from islice(_later_node_doubts(displaced, after), 1)
     yield from islice(_attraction_doubts(before.fleet, after), 1)
 
 
@@ -261,7 +263,7 @@ def _spare_node_doubts(fleet: Fleet, stranded: Sequence[Pod]) -> Iterator[str]:
             yield f"The input does not show the zone of the volume of Pod {pod.key}. Add pvc,pv to your dump."
 
 
-def displaced_pods(before: Fleet, after: Fleet) -> Iterator[tuple[Pod, Claim, tuple[str, ...]]]:
+def displaced_pods(before: Fleet, after: Fleet) -> Iterator[_Displaced]:
     """Yield each Pod that the change forces out of its NodePool, with the NodePools that can take it."""
     for own in after.pools():
         for claim in after.claims_of(own.name) if own != before.pool(own.name) else ():
@@ -273,10 +275,10 @@ def displaced_pods(before: Fleet, after: Fleet) -> Iterator[tuple[Pod, Claim, tu
                     yield pod, claim, others
 
 
-def _displacement_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
+def _displacement_doubts(displaced: Sequence[_Displaced], after: Fleet) -> Iterator[str]:
     """Yield a doubt if Pods have to leave their NodePool, and the others may not take all of them."""
     leaving = defaultdict[tuple[str, ...], dict[str, Claim]](dict)
-    for _, claim, others in displaced_pods(before, after):
+    for _, claim, others in displaced:
         leaving[others][claim.name] = claim
         own = after.node_pools[claim.pool]
         if is_retired(own) and claim.drifted and not own.drift_is_held:
@@ -293,9 +295,9 @@ def _displacement_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
             )
 
 
-def _destination_doubts(before: Fleet, after: Fleet) -> Iterator[str]:
+def _destination_doubts(displaced: Sequence[_Displaced], after: Fleet) -> Iterator[str]:
     """Yield a doubt if a Pod has to leave its NodePool, and no other is known to have a machine for it."""
-    for pod, _, others in displaced_pods(before, after):
+    for pod, _, others in displaced:
         doubts = [next(_move_doubts(after, pod, after.node_pools[name]), "") for name in others]
         if all(doubts):
             yield doubts[0]
@@ -312,11 +314,11 @@ def _move_doubts(fleet: Fleet, pod: Pod, destination: Pool) -> Iterator[str]:
             yield from _machine_doubts(fleet, destination, rule, [pod])
 
 
-def _later_node_doubts(before: Fleet, after: Report) -> Iterator[str]:
+def _later_node_doubts(displaced: Sequence[_Displaced], after: Report) -> Iterator[str]:
     """Yield a doubt if the plan drains displaced Pods again, by the settings of the wrong NodePool."""
     pools = after.fleet.node_pools
     drained_again = {e.life.origin for e in after.comparison.expected.drains if e.life.generation}
-    for _, claim, others in displaced_pods(before, after.fleet):
+    for _, claim, others in displaced:
         # The question about a retired NodePool is when it is empty, which the forecast knows.
         if claim.name not in drained_again or is_retired(pools[claim.pool]):
             continue

@@ -10,7 +10,7 @@ from hooks import names
 from noderotation.console import InputError
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 from noderotation.inputs.merging import PDB, differences
-from noderotation.inputs.modelled import configures_drain
+from noderotation.inputs.modelled import configures_drain, type_of
 
 Key: TypeAlias = tuple[str, str, str, str]
 
@@ -160,9 +160,9 @@ def require_same_cluster(first: Document, later: Document) -> None:
 
 def key_of(value: Json) -> Key:
     """Return the object's API group, kind, namespace and name."""
-    group = str(value.get("apiVersion")).rpartition("/")[0]
+    group, kind = type_of(value)
     namespace = "" if group in _CLUSTER_GROUPS else text_at(value, "metadata", "namespace")
-    return group, str(value.get("kind")), namespace or "default", text_at(value, "metadata", "name")
+    return group, kind, namespace or "default", text_at(value, "metadata", "name")
 
 
 def uid_of(document: Document) -> str:
