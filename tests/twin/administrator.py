@@ -3,8 +3,7 @@
 The administrator learns of a fault only from an alert that names a workload which the fault has hit. The
 team's own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
 noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days. The
-administrator repairs the cause, and runs a command of noderotation only if a page says to. A fault that ends
-in another way gets no command.
+administrator repairs the cause, but runs no command of noderotation, which must go on by itself.
 """
 
 from __future__ import annotations
@@ -80,7 +79,7 @@ class Administrator:
         self._repairs[fault] = None
 
     def end(self, fault: Fault) -> None:
-        """Repair the fault now, unless it has ended already. This runs no command."""
+        """Repair the fault now, unless it has ended already."""
         if fault in self._repairs:
             del self._repairs[fault]
             fault.repair()
@@ -170,26 +169,7 @@ class Administrator:
         done = self._stage.now() + takes
         if planned is None or done < planned:
             self._repairs[fault] = done
-            self._after(takes, partial(self._repair, fault))
-
-    def _repair(self, fault: Fault) -> None:
-        if fault not in self._repairs:
-            return
-        self.end(fault)
-        self._follow_advice(fault)
-        # A move that was in progress during the repair can still go back, and page again.
-        self._after(2 * PATIENCE, partial(self._follow_advice, fault))
-
-    def _follow_advice(self, fault: Fault) -> None:
-        pages = self._pages_about(fault)
-        for pool in sorted({page.pool for page in pages if "`noderotation resume" in page.text}):
-            text = f"noderotation resume {pool}"
-            # Two faults that are repaired together need one command.
-            if Command(self._stage.now(), text) in self.commands:
-                continue
-            self._note_command(text)
-            ran = self._stage.command_at_once("resume", pool)
-            assert ran.status == 0, ran
+            self._after(takes, partial(self.end, fault))
 
     def _note_command(self, text: str) -> None:
         self.commands.append(Command(self._stage.now(), text))
