@@ -42,13 +42,17 @@ from hooks.rotation.successor.taints import first_untolerated_taint
 _CAPACITY_TYPES: Final = ("on-demand", "spot")
 _PLATFORM_LABELS: Final = (names.ARCH_LABEL, names.OS_LABEL)
 _ARCHITECTURES: Final = ("amd64", "arm64")
-_Displaced: TypeAlias = tuple[Pod, Claim, tuple[str, ...]]
+DisplacedPod: TypeAlias = tuple[Pod, Claim, tuple[str, ...]]
 
 
 def doubts_about_pools(
-    before: Report, after: Report, drifted: Collection[str], stranded: Sequence[Pod]
+    before: Report,
+    after: Report,
+    drifted: Collection[str],
+    stranded: Sequence[Pod],
+    displaced: Sequence[DisplacedPod],
 ) -> Iterator[str]:
-    """Yield a message for each doubt. The change drifts the named NodeClaims, and strands the given Pods."""
+    """Yield a message for each doubt. The last three arguments are what the change affects."""
     fleet = after.fleet
     lost = {pod.node_name for pod in stranded}
     for old in before.fleet.pools():
@@ -62,7 +66,6 @@ def doubts_about_pools(
             yield from islice(_template_doubts(fleet, old, new, claims), 1)
             yield from islice(_architecture_doubts(fleet, old, new), 1)
     yield from islice(_spare_node_doubts(fleet, stranded), 1)
-    displaced = list(displaced_pods(before.fleet, fleet))
     yield from islice(_displacement_doubts(displaced, fleet), 1)
     yield from islice(_destination_doubts(displaced, fleet), 1)
     yield from islice(_later_node_doubts(displaced, after), 1)
@@ -263,7 +266,7 @@ def _spare_node_doubts(fleet: Fleet, stranded: Sequence[Pod]) -> Iterator[str]:
             yield f"The input does not show the zone of the volume of Pod {pod.key}. Add pvc,pv to your dump."
 
 
-def displaced_pods(before: Fleet, after: Fleet) -> Iterator[_Displaced]:
+def displaced_pods(before: Fleet, after: Fleet) -> Iterator[DisplacedPod]:
     """Yield each Pod that the change forces out of its NodePool, with the NodePools that can take it."""
     for own in after.pools():
         for claim in after.claims_of(own.name) if own != before.pool(own.name) else ():
@@ -275,7 +278,7 @@ def displaced_pods(before: Fleet, after: Fleet) -> Iterator[_Displaced]:
                     yield pod, claim, others
 
 
-def _displacement_doubts(displaced: Sequence[_Displaced], after: Fleet) -> Iterator[str]:
+def _displacement_doubts(displaced: Sequence[DisplacedPod], after: Fleet) -> Iterator[str]:
     """Yield a doubt if Pods have to leave their NodePool, and the others may not take all of them."""
     leaving = defaultdict[tuple[str, ...], dict[str, Claim]](dict)
     for _, claim, others in displaced:
@@ -295,7 +298,7 @@ def _displacement_doubts(displaced: Sequence[_Displaced], after: Fleet) -> Itera
             )
 
 
-def _destination_doubts(displaced: Sequence[_Displaced], after: Fleet) -> Iterator[str]:
+def _destination_doubts(displaced: Sequence[DisplacedPod], after: Fleet) -> Iterator[str]:
     """Yield a doubt if a Pod has to leave its NodePool, and no other is known to have a machine for it."""
     for pod, _, others in displaced:
         doubts = [next(_move_doubts(after, pod, after.node_pools[name]), "") for name in others]
@@ -314,10 +317,10 @@ def _move_doubts(fleet: Fleet, pod: Pod, destination: Pool) -> Iterator[str]:
             yield from _machine_doubts(fleet, destination, rule, [pod])
 
 
-def _later_node_doubts(displaced: Sequence[_Displaced], after: Report) -> Iterator[str]:
+def _later_node_doubts(displaced: Sequence[DisplacedPod], after: Report) -> Iterator[str]:
     """Yield a doubt if the plan drains displaced Pods again, by the settings of the wrong NodePool."""
     pools = after.fleet.node_pools
-    drained_again = {e.life.origin for e in after.comparison.expected.drains if e.life.generation}
+    drained_again = after.comparison.expected.claims_drained_again()
     for _, claim, others in displaced:
         # The question about a retired NodePool is when it is empty, which the forecast knows.
         if claim.name not in drained_again or is_retired(pools[claim.pool]):

@@ -14,7 +14,7 @@ from forecast.model.event_queue import ProgressCallback
 from forecast.model.fleet import Fleet
 from forecast.model.provisioning import why_stranded
 from forecast.model.simulated_node import Assumptions
-from forecast.pool_doubts import allows_label, displaced_pods, doubts_about_pools
+from forecast.pool_doubts import DisplacedPod, allows_label, displaced_pods, doubts_about_pools
 from forecast.report import Report, build_report
 from forecast.selection import Question, SelectionError, narrow, nothing_of, select
 from forecast.snapshot import Snapshot
@@ -101,11 +101,12 @@ def build_reports(
     before = build_report(proposal.before, now, assumed, progress)
     after = build_report(cluster, now, assumed, progress)
     doubts = list(proposal.doubts)
+    displaced = list(displaced_pods(before.fleet, after.fleet))
     stranded = []
     if before.fleet.node_pools != after.fleet.node_pools or proposal.drifted:
         stranded = list(_newly_stranded(before.fleet, after))
         doubts += doubts_about_pools(
-            before, after, proposal.drifted, [each.pod for each in stranded]
+            before, after, proposal.drifted, [each.pod for each in stranded], displaced
         )
     if before.alone.until != after.alone.until:
         doubts.append("Too many nodes expire to compare the whole period. Use a shorter --for.")
@@ -113,7 +114,7 @@ def build_reports(
     doubts += _period_doubts(before, after)
     if not stranded:
         doubts += islice(_grace_doubts(before.fleet, after), 1)
-    caveats = list(dict.fromkeys(_caveats(before, after)))
+    caveats = list(dict.fromkeys(_caveats(before, after, displaced)))
     return after, WhatIf(before, after, proposal.changes, doubts, stranded, caveats)
 
 
@@ -135,7 +136,7 @@ def _period_doubts(before: Report, after: Report) -> Iterator[str]:
 
 def _grace_doubts(before: Fleet, after: Report) -> Iterator[str]:
     """Yield a doubt if a new terminationGracePeriod matters to a Pod only after the plan's end."""
-    drained_again = {e.life.origin for e in after.comparison.expected.drains if e.life.generation}
+    drained_again = after.comparison.expected.claims_drained_again()
     for replica in chain.from_iterable(after.comparison.replicas.values()):
         claim = replica.claim
         if claim is None or claim.name in drained_again or claim.pool not in before.node_pools:
@@ -151,8 +152,8 @@ def _grace_doubts(before: Fleet, after: Report) -> Iterator[str]:
             )
 
 
-def _caveats(before: Report, after: Report) -> Iterator[str]:
-    if displaced := list(displaced_pods(before.fleet, after.fleet)):
+def _caveats(before: Report, after: Report, displaced: Sequence[DisplacedPod]) -> Iterator[str]:
+    if displaced:
         pools = sorted({name for _, _, others in displaced for name in others})
         yield (
             f"{counted(len(displaced), 'Pod')} can get a new node only in another NodePool"

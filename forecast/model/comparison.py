@@ -72,6 +72,10 @@ class Side(NamedTuple):
     # The share of each node in `Measures.extra_node_time`. A node that stays can have failed attempts.
     extra_node_times: Mapping[SimulatedNode, timedelta]
 
+    def claims_drained_again(self) -> set[str]:
+        """Return the names of today's NodeClaims whose successors are drained too."""
+        return {drain.life.origin for drain in self.drains if drain.life.generation}
+
 
 class _Course(NamedTuple):
     """The events of one side, before they are measured."""
