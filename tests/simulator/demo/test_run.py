@@ -99,7 +99,8 @@ def test_a_bad_image_is_stopped_after_one_node(text: Ran, data: Ran) -> None:
     (canary,) = outcome["drainedNodeClaims"]
     assert outcome["resumed"]
     assert outcome["haltMessage"].startswith(
-        f"Rotations are halted. After NodeClaim {canary} was rotated, these workloads did not recover:"
+        "Down now: nothing that a rotation has affected. Up, but with failing Pods: StatefulSet shop/orders."
+        f" Rotations are halted. After NodeClaim {canary} was rotated, these workloads did not recover:"
         " StatefulSet shop/orders. The new Node is "
     )
     assert (
