@@ -17,6 +17,8 @@ from urllib3 import PoolManager
 from urllib3.connection import HTTPSConnection
 from urllib3.util import create_urllib3_context, resolve_cert_reqs
 
+from hooks.tls_socket import IsolatedSocket
+
 _SUBJECT_KEY_IDENTIFIER: Final = bytes.fromhex("0603551d0e")
 """The DER encoding of the object identifier 2.5.29.14, with which that extension begins."""
 
@@ -35,6 +37,7 @@ class _KubectlRules(HTTPSConnection):
         self.ssl_context = create_urllib3_context(
             cert_reqs=resolve_cert_reqs(self.cert_reqs), verify_flags=ssl.VERIFY_X509_PARTIAL_CHAIN
         )
+        self.ssl_context.sslsocket_class = IsolatedSocket
         if not (self.ca_certs or self.ca_cert_data):
             self.ssl_context.load_default_certs()
         super().connect()

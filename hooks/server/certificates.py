@@ -18,6 +18,7 @@ from gunicorn.glogging import Logger
 
 from hooks.server.expiry import Expiry
 from hooks.settings import OPTIONS, Settings
+from hooks.tls_socket import IsolatedSocket
 
 ALPN_PROTOCOL: Final = "http/1.1"
 """The protocol that the server selects through ALPN.
@@ -80,6 +81,7 @@ class CertificateFiles:
         keep their connections open and do not need to resume sessions.
         """
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.sslsocket_class = IsolatedSocket
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         context.options |= ssl.OP_NO_RENEGOTIATION
         context.num_tickets = 0
