@@ -61,6 +61,11 @@ def present_status_of(
     return replace(present, stops=stops, step=step)
 
 
+def expires_soon(life: SimulatedNode, now: datetime) -> bool:
+    """Return whether the present depends on this node's forecast, even if the node is not due yet."""
+    return not life.generation and (life.deadline or NEVER) - now <= EXPIRY_NOTICE
+
+
 def describe_down(fleet: Fleet, pool: Pool, now: datetime) -> str:
     """Return a sentence that names what the NodePool's rotations have left down, or "" if nothing is."""
     present = _present_in(fleet, View(fleet.observation(pool, now), fleet))
@@ -125,7 +130,7 @@ def _late_nodes(
     expiring = [
         (life, life.cause)
         for life in waiting.values()
-        if life.missed and life.cause and (life.deadline or NEVER) - now <= EXPIRY_NOTICE
+        if life.missed and life.cause and expires_soon(life, now)
     ]
     if expiring:
         life, cause = min(expiring, key=lambda each: each[0].deadline or NEVER)

@@ -22,7 +22,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.linked_pools import linked_pools
 from forecast.model.plan import initial_states_of
 from forecast.model.pool_status import PoolStatusReport, pool_status_of
-from forecast.model.present_status import present_status_of
+from forecast.model.present_status import expires_soon, present_status_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from hooks.rotation.checks.drain_blockers import join_first
@@ -136,9 +136,13 @@ def _read_one_status(
                 lambda fleet: _statuses(fleet, (fleet.node_pools[name],), now, assumed, simulated)
             )
 
+        def has_near_expiry(fleet: Fleet) -> bool:
+            states = initial_states_of(fleet, now, {name})
+            return any(expires_soon(life, now) for state in states for life in state.lives)
+
         pools = status_among({name})
-        # Other NodePools affect only the time at which the due nodes are rotated.
-        if pools[0].left:
+        # Other NodePools affect only the time at which nodes are rotated.
+        if pools[0].left or reader.answer(has_near_expiry):
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
@@ -183,7 +187,7 @@ def _statuses(
         due = node.due is not None and node.due <= now
         # A node with Jobs can be closed before it is due.
         closable = node.load.job_wait is not None and not node.generation
-        return node.claim.pool in names and (due or closable)
+        return node.claim.pool in names and (due or closable or expires_soon(node, now))
 
     states = initial_states_of(fleet, now, simulated)
     nodes = simulate_until(states, now, assumed, is_reported)

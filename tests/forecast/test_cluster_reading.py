@@ -214,6 +214,18 @@ def test_a_pool_waits_for_a_pool_that_waits_for_a_third(
     assert len(set(times)) == 3
 
 
+def test_status_warns_of_an_expiry_before_the_node_is_due(tmp_path: Path) -> None:
+    stranded = pod("web", "a", nodeSelector={"disk": "retired"})
+    objects = [policy(ALL_DAY), pool(), node("a", "60h"), stranded]
+    with serving(objects) as server:
+        found = run_on(server, tmp_path, "status api --output json")
+    assert found == run("status --output json", *objects).stdout
+    (status,) = json.loads(found)["pools"]
+    assert status["left"] == 0
+    (stop,) = status["present"]["stoppedBy"]
+    assert stop.startswith("NodeClaim a expires on Wed 2026-11-04 12:00 UTC without a rotation")
+
+
 def test_the_bytes_for_one_pool_do_not_grow_with_the_other_pools(tmp_path: Path) -> None:
     sent, padding = [], {"example.com/padding": "x" * 5000}
     for size in (200, 400):
