@@ -35,8 +35,8 @@ def test_the_readme_has_a_policy_the_commands_one_table_and_the_limits() -> None
 
 def test_the_failed_requests_were_measured() -> None:
     measured = rows(section(MEASUREMENTS, "Failed requests"))
-    deployments = [row[-3:] for row in measured if row[1] == "One replica"]
-    stateful = next(row[-3:] for row in measured if "StatefulSet" in row[0])
+    deployments = [row[-4:-1] for row in measured if row[1] == "One replica"]
+    stateful = next(row[-4:-1] for row in measured if "StatefulSet" in row[0])
     assert [row[1:] for row in results(1)] == [*deployments, stateful]
 
 
