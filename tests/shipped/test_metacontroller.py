@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -53,7 +54,9 @@ def may(user: Shell, action: str) -> bool:
 
 def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Shell) -> None:
     user.run(f"{INSTALL} --dry-run=server")
-    assert user.run(f"{INSTALL} 2>&1").startswith("NAME:"), "Helm prints no warning"
+    # On a busy machine, Helm 4 can log the end of a watch that it has cancelled itself.
+    printed = re.sub(r".*watch stream: context canceled.*\n", "", user.run(f"{INSTALL} 2>&1"))
+    assert printed.startswith("NAME:"), "Helm prints no warning"
     assert controllers(user) == {*ROTATION, "graceful-drain"}
     assert "enforce=restricted" in user.run(f"kubectl get namespace {SYSTEM} --show-labels")
     assert may(user, "update nodepools")
@@ -89,6 +92,17 @@ def test_the_release_manages_the_controllers_and_never_changes_the_crds(user: Sh
     assert identities(user, "statefulsets -A") == []
     assert identities(user, CRDS) == crds
     user.follow(KUSTOMIZE, "Install Metacontroller")
+
+
+def test_the_chart_lists_the_workloads_once(user: Shell) -> None:
+    def lists() -> int:
+        lines = user.run("kubectl get --raw /metrics").splitlines()
+        wanted = ("apiserver_request_total{", '"deployments"', 'scope="cluster"', 'verb="LIST"')
+        return sum(int(line.split()[-1]) for line in lines if all(each in line for each in wanted))
+
+    before = lists()
+    user.run(f"{INSTALL} --dry-run=server")
+    assert lists() == before + 1
 
 
 def test_an_upgrade_from_the_previous_release_keeps_a_separate_metacontroller(user: Shell) -> None:

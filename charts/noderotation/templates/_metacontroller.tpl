@@ -3,6 +3,14 @@ Returns which Metacontroller calls the hooks, as YAML. `own` is true if this rel
 where it runs. If the chart was asked to install Metacontroller but has found one, `existing` names that workload.
 */}}
 {{- define "noderotation.metacontroller" }}
+  {{- /* The search lists every workload. All templates share the root context, so they get one answer. */}}
+  {{- if not (hasKey . "foundMetacontroller") }}
+    {{- $_ := set . "foundMetacontroller" (include "noderotation.findMetacontroller" .) }}
+  {{- end }}
+  {{- .foundMetacontroller }}
+{{- end }}
+
+{{- define "noderotation.findMetacontroller" }}
   {{- $values := .Values.metacontroller }}
   {{- $answer := dict "own" ($values.install | default false) "namespace" $values.namespace }}
   {{- if $values.install }}
