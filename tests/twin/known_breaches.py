@@ -46,7 +46,7 @@ def _weak_image(nodes: int) -> KnownFailure:
 KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 4): [_HOURS_TO_START] * 5,
     ("", 9): [_weak_image(2)],
-    ("", 14): [_HOURS_TO_START] * 11,
+    ("", 14): [_HOURS_TO_START] * 4,
     ("", 20): [_weak_image(2)],
     ("", 32): [_HOURS_TO_START] * 11,
     ("", 38): [_TAKEN_FOR_A_LOCK, *[_HOURS_TO_START] * 9],
