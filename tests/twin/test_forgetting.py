@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from hooks.sync.nodepool import NodePoolSync
-from tests.support.known_failures import assert_no_problems
+from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.support.sizes import sized
 from tests.twin.apps import App
 from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster
@@ -21,6 +21,10 @@ from tests.twin.playing import play
 from tests.twin.timeline import Timeline
 
 _SMALL_SAMPLE = [seed for seed in range(1, 13) if not is_large(seed)]
+_LATER_RESYNC = (
+    "A rotation starts at a later resync. The twin delays resyncs, so seconds become minutes."
+)
+_KNOWN = {14: KnownFailure(_LATER_RESYNC, r"01-13: .* 4, 58, 34,.* without memory .* 4, 56, 8,")}
 
 
 @contextmanager
@@ -54,7 +58,13 @@ def _same_without_memory(cluster: Cluster) -> Timeline:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", sized(_SMALL_SAMPLE, soak=list(range(1, 101))))
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(seed, marks=[_KNOWN[seed].xfail] if seed in _KNOWN else [])
+        for seed in sized(_SMALL_SAMPLE, soak=list(range(1, 101)))
+    ],
+)
 def test_a_server_that_forgets_everything_has_the_same_drains_and_expiries(seed: int) -> None:
     _same_without_memory(draw_cluster(seed))
 
