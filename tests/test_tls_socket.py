@@ -18,14 +18,13 @@ import urllib3
 from hooks.cluster.tls import verify_like_kubectl
 from hooks.server.certificates import CertificateFiles
 from tests.server.secure import AUTHORITY, CLIENT, hello
-
-_HOST = "127.0.0.1"
+from tests.server.tls_files import HOST
 
 
 @pytest.fixture
 def context(tmp_path: Path) -> ssl.SSLContext:
     pem = tmp_path / "server.pem"
-    AUTHORITY.issue_cert(_HOST).private_key_and_cert_chain_pem.write_to_path(pem)
+    AUTHORITY.issue_cert(HOST).private_key_and_cert_chain_pem.write_to_path(pem)
     return CertificateFiles(pem, pem, None).load()
 
 
@@ -33,7 +32,7 @@ def context(tmp_path: Path) -> ssl.SSLContext:
 def connection(context: ssl.SSLContext) -> Iterator[tuple[ssl.SSLSocket, ssl.SSLSocket]]:
     near, far = socket.socketpair()
     with ThreadPoolExecutor(1) as thread:
-        connecting = thread.submit(CLIENT.wrap_socket, far, server_hostname=_HOST)
+        connecting = thread.submit(CLIENT.wrap_socket, far, server_hostname=HOST)
         with context.wrap_socket(near, server_side=True) as ours, connecting.result() as peer:
             yield ours, peer
 
@@ -82,13 +81,13 @@ def test_a_failed_request_to_the_api_server(context: ssl.SSLContext) -> None:
 
     with (
         connection(context) as healthy,
-        socket.create_server((_HOST, 0)) as listener,
+        socket.create_server((HOST, 0)) as listener,
         ThreadPoolExecutor(1) as server,
         urllib3.PoolManager(ca_cert_data=AUTHORITY.cert_pem.bytes().decode()) as http,
     ):
         verify_like_kubectl(http)
         server.submit(hang_up)
-        url = f"https://{_HOST}:{listener.getsockname()[1]}"
+        url = f"https://{HOST}:{listener.getsockname()[1]}"
         with pytest.raises(urllib3.exceptions.HTTPError):
             http.request("PUT", url, body=bytes(20_000_000), retries=False)
         assert_works(*healthy)

@@ -99,6 +99,8 @@ class PoolStatusReport:
     overdue: Sequence[OverdueNode] = ()
     failed: Sequence[FailedNode] = ()
     """The nodes whose last attempt has failed. ``done`` and ``request`` assume that a retry succeeds."""
+    has_near_expiry: bool = False
+    """Whether a node expires so soon that ``present`` depends on the forecast for that node."""
     present: Present = field(default_factory=lambda: Present(ALWAYS))
     """What is down, and the next step. Only ``noderotation status`` sets it."""
 

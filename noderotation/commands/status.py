@@ -136,13 +136,9 @@ def _read_one_status(
                 lambda fleet: _statuses(fleet, (fleet.node_pools[name],), now, assumed, simulated)
             )
 
-        def has_near_expiry(fleet: Fleet) -> bool:
-            states = initial_states_of(fleet, now, {name})
-            return any(expires_soon(life, now) for state in states for life in state.lives)
-
         pools = status_among({name})
         # Other NodePools affect only the time at which nodes are rotated.
-        if pools[0].left or reader.answer(has_near_expiry):
+        if pools[0].left or pools[0].has_near_expiry:
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
@@ -194,7 +190,10 @@ def _statuses(
     statuses = []
     for pool in shown:
         lives = nodes.get(pool.name, ())
-        status = pool_status_of(fleet, pool, now, lives)
-        status = replace(status, failed=find_failed_nodes(states, lives))
+        status = replace(
+            pool_status_of(fleet, pool, now, lives),
+            failed=find_failed_nodes(states, lives),
+            has_near_expiry=any(expires_soon(life, now) for life in lives),
+        )
         statuses.append(replace(status, present=present_status_of(fleet, status, lives, now)))
     return statuses
