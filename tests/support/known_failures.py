@@ -43,3 +43,16 @@ def assert_no_problems(problems: Sequence[str]) -> None:
     """Fail the test if there are any problems."""
     if problems:
         raise Problems(problems)
+
+
+def unexpected(breaches: Sequence[str], known: Sequence[KnownFailure]) -> list[str]:
+    """Return what is wrong with a cluster's breaches. Each known failure must explain exactly one."""
+    left = list(breaches)
+    missing = []
+    for failure in known:
+        explained = next((text for text in left if failure.explains([text])), None)
+        if explained is None:
+            missing.append(f"this known failure did not occur, so remove it: {failure.cause}")
+        else:
+            left.remove(explained)
+    return [*left, *missing]

@@ -15,10 +15,10 @@ import click
 import structlog
 
 from simulator.cluster.objects import name_of
-from tests.support.known_failures import KnownFailure
+from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import draw_cluster, group_of, is_large
-from tests.twin.known_breaches import KNOWN_BREACHES, unexpected
+from tests.twin.known_breaches import KNOWN_BREACHES
 from tests.twin.measures import ROTATED, explained_outages, missed_targets
 from tests.twin.playing import play_all
 from tests.twin.report import report

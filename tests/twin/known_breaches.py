@@ -63,16 +63,3 @@ KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 158): [_HOURS_TO_START] * 4,
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""
-
-
-def unexpected(breaches: Sequence[str], known: Sequence[KnownFailure]) -> list[str]:
-    """Return what is wrong with a cluster's breaches. Each known failure must explain exactly one."""
-    left = list(breaches)
-    missing = []
-    for failure in known:
-        explained = next((text for text in left if failure.explains([text])), None)
-        if explained is None:
-            missing.append(f"this known failure did not occur, so remove it: {failure.cause}")
-        else:
-            left.remove(explained)
-    return [*left, *missing]

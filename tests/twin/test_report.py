@@ -8,10 +8,9 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from tests.support.known_failures import KnownFailure
+from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.__main__ import main
 from tests.twin.clusters import Group, Setup
-from tests.twin.known_breaches import unexpected
 from tests.twin.measures import OUTAGE
 from tests.twin.report import clusters_table, has_a_workload_worse_off, medians_table, sums_table
 from tests.twin.results import Result
