@@ -172,10 +172,12 @@ def _validate_spec(spec: object) -> tuple[PolicySpec, list[tuple[Location, Findi
         spec_problems = validation_findings(error, _INVALID, _FIELDS, "spec")
     # Replace each direct field of spec that contains an error. An optional field gets its default value.
     # A required field has no default, and gets a valid dummy value.
-    invalid_keys = {place[0] for place, _ in spec_problems if place}
+    valid_keys = _FIELDS["spec"] - {place[0] for place, _ in spec_problems if place}
     items = spec.items() if isinstance(spec, dict) else ()
-    valid_fields = {key: part for key, part in items if key not in invalid_keys}
-    return PolicySpec.model_validate({**_REQUIRED_FIELD_STAND_INS, **valid_fields}), spec_problems
+    valid_fields = {key: part for key, part in items if key in valid_keys}
+    # A default can conflict with a field that remains. That is not the user's error, so it is not reported.
+    substitute, _ = _validate_spec({**_REQUIRED_FIELD_STAND_INS, **valid_fields})
+    return substitute, spec_problems
 
 
 def _build_policy(name: str, uid: str, generation: int, spec: PolicySpec) -> Policy:

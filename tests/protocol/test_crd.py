@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Iterator
+from datetime import date
 from typing import Any
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from hooks import names
@@ -279,17 +278,34 @@ def places(value: object, at: tuple[str | int, ...] = ()) -> Iterator[tuple[str 
 SPEC = good()["everything"]["spec"]
 
 
-@given(st.sampled_from([at for at in places(SPEC) if at]), st.sampled_from(ODD))
-def test_what_the_schema_refuses_the_hooks_refuse_at_the_same_field(
-    at: tuple[str | int, ...], value: object
-) -> None:
+def changed(at: tuple[str | int, ...], value: object) -> Json:
     spec = copy.deepcopy(SPEC)
     holder: Any = spec
     for step in at[:-1]:
         holder = holder[step]
     holder[at[-1]] = copy.deepcopy(value)
-    policy = {"metadata": {"name": "a"}, "spec": spec}
-    assert set(refusals(policy)) <= wrong(policy).keys()
+    return {"metadata": {"name": "a"}, "spec": spec}
+
+
+@pytest.mark.slow_except("'x'", "-1", "[{}]")
+@pytest.mark.parametrize("value", ODD, ids=lambda value: repr(value)[:20])
+def test_what_the_schema_refuses_the_hooks_refuse_at_the_same_field(value: object) -> None:
+    for at in filter(None, places(SPEC)):
+        policy = changed(at, value)
+        assert set(refusals(policy)) <= wrong(policy).keys(), at
+
+
+def test_a_misspelt_strategy_is_the_only_error_of_a_policy_that_needs_move_first() -> None:
+    assert SPEC["surge"]["successorNodePools"]
+    ((field, message),) = wrong(changed(("strategy",), "moveFirst")).items()
+    assert field == "spec.strategy"
+    assert "moveFirst" in message
+    assert "MoveFirst" in message
+
+
+@pytest.mark.parametrize("key", [1, 1.5, True, None, date(2026, 12, 24)])
+def test_a_yaml_key_that_is_not_text_is_refused(key: Any) -> None:
+    assert len(wrong(changed((key,), "x"))) == 1
 
 
 def test_the_definition_has_the_names_that_everybody_uses() -> None:
