@@ -16,6 +16,7 @@ from hooks.history.model import Attempt, Outcome, Successor
 from hooks.rotation.model.decision import Decision, Step
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.lane import Lane, Mode, lane_key
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.policy import Policy
@@ -84,7 +85,7 @@ def current_attempt(
     )
     if claim.move is not None:
         attempt = replace(attempt, mode=_MOVE_FIRST)
-    attempt = with_return(attempt, pool, claim.name, NEVER)
+    attempt = with_return(attempt, pool.returns.of_claim(claim.name), NEVER)
     new = next((other for other in claims.values() if other.name == claim.surge_claim), None)
     if new is None and attempt.successor is not None and claim.surge_claim:
         # The successor is in another NodePool.
@@ -94,9 +95,9 @@ def current_attempt(
     return replace(attempt, successor=Successor(new.name, new.node_name, new.revision.image))
 
 
-def with_return(attempt: Attempt, pool: Pool, claim: str, before: datetime) -> Attempt:
-    """Return the attempt with its return, if the NodePool records one between its start and ``before``."""
-    for each in pool.returns.of_claim(claim):
+def with_return(attempt: Attempt, returns: Iterable[Return], before: datetime) -> Attempt:
+    """Return the attempt with its return, if its node had one between its start and ``before``."""
+    for each in returns:
         if attempt.started_at < each.at <= before:
             cause = each.cause[:MAX_MESSAGE]
             return replace(attempt, mode=_MOVE_FIRST, returned_at=each.at, return_cause=cause)

@@ -30,6 +30,7 @@ from hooks.history.model import (
 from hooks.history.records import records_of
 from hooks.lru import LRUCache
 from hooks.rotation.model.decision import Decision, Step
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
@@ -220,9 +221,29 @@ class Ledger:
         """Return whether the node has attempts, whose end only the NodePool may show."""
         return bool(self._nodes[uid].attempts)
 
-    def confirm(self, uid: str, claim: Claim | None, pool: Pool | None, now: datetime) -> None:
-        """Add what the API server says about a NodeClaim. ``claim`` is None if it does not exist."""
+    def may_lack_a_return(self, uid: str) -> bool:
+        """Return whether an attempt seems over, and nothing says how it has ended."""
+        node, claim = self._nodes[uid], self._claims.get(uid)
+        pool = self._last.pool if self._last else None
+        over = node.attempts[:-1] if claim is None else nodes.ended_attempts(node, claim, pool)
+        return any(not (each.ended_at or each.returned_at) for each in over)
+
+    def confirm(
+        self,
+        uid: str,
+        claim: Claim | None,
+        pool: Pool | None,
+        now: datetime,
+        reported: Sequence[Return] = (),
+    ) -> None:
+        """Add what the API server says about a NodeClaim. ``claim`` is None if it does not exist.
+
+        ``reported`` are the returns in the NodeClaim's Events, which outlast a ``noderotation resume``.
+        """
         node = self._nodes[uid]
+        # Another process may have handled every sync of a return.
+        stored = () if pool is None else pool.returns.of_claim(node.node_claim)
+        node = nodes.with_returns(node, (*stored, *reported), claim)
         if claim is not None and uid in {claim.uid, claim.name}:
             self._absent.pop(uid, None)
             self._nodes[uid] = nodes.conclude_attempts(node, claim, pool, now)

@@ -6,6 +6,7 @@ any time, and in any order.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from itertools import zip_longest
@@ -14,6 +15,7 @@ from hooks.history import attempts
 from hooks.history.endings import Cause, cause_of
 from hooks.history.model import Attempt, Outcome, TrackedNode
 from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.policy.schedule import deadline
@@ -88,6 +90,18 @@ def ended_attempts(node: TrackedNode, claim: Claim, pool: Pool | None) -> list[A
     ]
 
 
+def with_returns(node: TrackedNode, returns: Sequence[Return], claim: Claim | None) -> TrackedNode:
+    """Add each return to the attempt during which it happened, unless that attempt already has one."""
+    latest = claim.started_at if claim and isinstance(claim.started_at, datetime) else NEVER
+    known = (
+        attempt
+        if attempt.returned_at
+        else attempts.with_return(attempt, returns, following.started_at if following else latest)
+        for attempt, following in zip_longest(node.attempts, node.attempts[1:])
+    )
+    return replace(node, attempts=tuple(known))
+
+
 def conclude_attempts(
     node: TrackedNode, claim: Claim, pool: Pool | None, now: datetime
 ) -> TrackedNode:
@@ -99,15 +113,8 @@ def conclude_attempts(
         failed = _has_failed(attempt, following, count)
         is_latest = failed and count == attempt.number
         at = claim.failed_at if is_latest and isinstance(claim.failed_at, datetime) else now
-        known = attempt
-        if pool is not None:
-            # Another replica may have handled every sync of the return.
-            before = following.started_at if following else claim.started_at
-            known = attempts.with_return(
-                attempt, pool, claim.name, before if isinstance(before, datetime) else NEVER
-            )
         result.append(
-            attempts.concluded(known, failed=failed, at=at) if attempt in over else attempt
+            attempts.concluded(attempt, failed=failed, at=at) if attempt in over else attempt
         )
     return replace(node, attempts=tuple(result))
 

@@ -18,9 +18,13 @@ from hooks.cluster.verbs import Api
 from hooks.history.coverage import LONG_SILENCE
 from hooks.history.ledger import Ledger
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.rotation.model.durations import parse_timestamp
+from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation, RotationSettings, observe
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.reports.move_events import cause_in_returned_event
 
 _MAX_WRITE_ATTEMPTS: Final = 3
 _MAX_REFUSALS: Final = 5
@@ -93,16 +97,18 @@ class PoolHistory:
         if ledger.ended_halt():
             ledger.confirm_resume(self._read_pool(api), now)
         for uid, name in ledger.unconfirmed():
+            returns = _reported_returns(api, uid, name) if ledger.may_lack_a_return(uid) else []
             if ledger.is_absent(uid) and api.get_nodeclaim(name) is None:
-                ledger.confirm(uid, None, None, now)
+                ledger.confirm(uid, None, None, now, returns)
                 continue
             # An attempt that ends with its node marks the NodeClaim before it leaves the NodePool, so the
             # NodePool is read first.
             pool = self._read_pool(api) if ledger.has_attempts(uid) else None
             found = api.get_nodeclaim(name)
-            ledger.confirm(uid, None if found is None else _parse_claim(found), pool, now)
+            ledger.confirm(uid, None if found is None else _parse_claim(found), pool, now, returns)
         for uid, is_vague in ledger.undecided(now):
-            ledger.conclude(uid, _events_about(api, uid) if is_vague else ())
+            events = _events_about(api, uid) if is_vague else []
+            ledger.conclude(uid, [(str(e.get("reason")), str(e.get("note"))) for e in events])
 
     def _read_pool(self, api: Api) -> Pool | None:
         found = api.get_nodepool(self.ledger.pool)
@@ -144,10 +150,19 @@ def _parse_claim(found: Json) -> Claim:
     return parse_named(parse_nodeclaim, "NodeClaim", found)
 
 
-def _events_about(api: Api, uid: str) -> list[tuple[str, str]]:
-    """Return the reason and the note of each Event about a NodeClaim, or nothing without the permission."""
-    fields = f"regarding.uid={resources.escape_field_value(uid)}"
+def _reported_returns(api: Api, uid: str, claim: str) -> list[Return]:
+    """Return the time and the cause of each return that still has its Event."""
+    return [
+        Return(claim, "", at, cause=cause_in_returned_event(str(event.get("note"))))
+        for event in _events_about(api, uid, f"reason={Reason.MOVE_RETURNED}")
+        if isinstance(at := parse_timestamp(str(event.get("eventTime"))), datetime)
+    ]
+
+
+def _events_about(api: Api, uid: str, *selectors: str) -> list[Json]:
+    """Return the Events about a NodeClaim, or nothing without the permission."""
+    fields = ",".join((f"regarding.uid={resources.escape_field_value(uid)}", *selectors))
     with suppress(Refused):
         found = api.list_all(resources.EVENTS, fields, _MAX_EVENTS, namespace=names.EVENT_NAMESPACE)
-        return [(str(event.get("reason")), str(event.get("note"))) for event in found]
+        return list(found)
     return []

@@ -19,7 +19,7 @@ from hooks.rotation.model.moves import Return, Returns
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.reasons import Reason
 from noderotation.commands.main import group
-from tests.history.stage import HistoryStage
+from tests.history.stage import FORBIDDEN, HistoryStage
 from tests.history.test_ledger import CLAIM, POOL, at, seen
 from tests.history.test_writing import outcomes
 from tests.scenarios.apps import begin_apps
@@ -104,6 +104,24 @@ def test_a_return_outlasts_a_crash_and_the_commands_show_its_cause(tmp_path: Pat
     assert f"Failed attempt: {outage}. The new Pod of" in printed("report", "--max-age=2m")
 
 
+def test_a_return_that_only_its_event_still_shows_is_recorded() -> None:
+    with moving("never") as (stage, driver, claim):
+        stage.refused = {"nodeinventories": FORBIDDEN, "rotationrecords": FORBIDDEN}
+        driver.reported("MoveReturned", claim)
+        stage.pause(300)
+        driver.freeze()
+        notes = stage.api.find("NodePool")[0]["metadata"]["annotations"]
+        (returned,) = json.loads(notes[names.RETURNS])["moves"]
+        stage.api.patch("NodePool", "api", {"metadata": {"annotations": {names.RETURNS: None}}})
+        stage.pause(30)
+        stage.restart(gracefully=False)
+        stage.refused.clear()
+        stage.pause(120)
+        (record,) = (each for each in stage.records() if each["node"]["nodeClaim"] == claim)
+    assert (record["outcome"], record["mode"]) == ("Failed", "MoveFirst")
+    assert (record["times"]["returnedAt"], record["message"]) == (returned["at"], returned["cause"])
+
+
 ROTATING = with_lane(POOL, anchor=CLAIM.name, anchor_uid=CLAIM.uid)
 PENDING = replace(CLAIM, state=ClaimState.PENDING, started_at=at(1))
 RETURNS = Returns((Return(CLAIM.name, "a", at(500), cause="The Pod crashed."),))
@@ -122,6 +140,17 @@ def test_a_replica_that_missed_the_whole_move_finds_the_return_on_the_nodepool()
         "The Pod crashed.",
     )
     assert (second.outcome, second.times.returned_at) == (Outcome.CANCELLED, None)
+
+
+def test_the_event_of_a_return_counts_for_its_own_attempt_after_the_node_is_gone() -> None:
+    ledger = Ledger("api", at(0))
+    for start in (1, 400, 900):
+        ledger.observe(seen(start + 1, replace(PENDING, started_at=at(start)), pool=ROTATING), ())
+    ledger.observe(seen(1000), ())
+    assert ledger.may_lack_a_return(CLAIM.uid)
+    ledger.confirm(CLAIM.uid, None, None, at(1000), RETURNS.moves)
+    ledger.conclude(CLAIM.uid, ())
+    assert [record.times.returned_at for _, record in ledger.records()] == [None, at(500), None]
 
 
 def test_a_node_that_is_deleted_during_a_return_keeps_the_cause() -> None:

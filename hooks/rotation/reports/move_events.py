@@ -23,6 +23,7 @@ from hooks.rotation.reports.events import (
 from hooks.rotation.state.halt import status_advice
 
 QUOTE_BEGINS: Final = ". The API server responded: "
+_KEEPS_NODE: Final = "noderotation keeps Node"
 _MAX_QUOTE_LENGTH: Final = 400
 
 
@@ -56,7 +57,7 @@ def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     """Return the Warning that a move goes back, with the cause and the time at which the node expires."""
     claim = rotation.claim
     expiry = deadline(claim)
-    kept = f"noderotation keeps Node {claim.node_name}, and sends the failed Pods back to it."
+    kept = f"{_KEEPS_NODE} {claim.node_name}, and sends the failed Pods back to it."
     if expiry is not None:
         kept += f" Karpenter expires the Node at {format_timestamp(expiry)}."
     pool = rotation.pool.name
@@ -65,6 +66,11 @@ def returned_event(rotation: Rotation, move: MoveState) -> EmitEvent:
     title = f"A move went back in NodePool {pool}"
     notice = Notice(title, status_advice(pool), move.returned, details=move.cause)
     return replace(event, outcome=FAILURE, notice=notice, topic=Reason.WAITING_AFTER_RETURN)
+
+
+def cause_in_returned_event(note: str) -> str:
+    """Return the part of a :func:`returned_event`'s message that says why the move went back."""
+    return note.rsplit(f" {_KEEPS_NODE} ", 1)[0]
 
 
 def describe_refusals(refusals: MoveRefusals, namespace: str) -> str:
