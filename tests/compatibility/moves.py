@@ -10,6 +10,7 @@ import json
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from hooks import names
 from hooks.rotation.model.holds import QueryResult
 from tests.compatibility.clusters import Cluster, Json, Objects
 from tests.compatibility.marks import SYNCED_POOL, left, note
@@ -25,13 +26,15 @@ from tests.support.happenings import (
     announced,
     delete_policy,
     freeze,
+    has,
     on,
+    wait,
 )
 from tests.support.live import CLAIM, POD, POOL
 from tests.support.mishaps import Happening, Journey, Run
 from tests.support.move_surroundings import MoveSurroundings
 from tests.support.rollouts import SINGLE
-from tests.support.safety_journeys import failing
+from tests.support.safety_journeys import failing, pods_start
 from tests.support.stage import Stage
 from tests.support.surroundings import later
 from tests.support.workloads import app_of, is_ready, replica, with_replicas
@@ -83,6 +86,13 @@ _JOURNEYS: Final = (
     _journey("rounds", move.two_rounds),
     _journey("return", move.new_image, *move.SCOUT_FAILS),
     _journey("partial return", move.two_workloads, *on(always, failing("web"))),
+    _journey(
+        "slow anywhere",
+        move.new_image,
+        *on(always, pods_start(wanted=False)),
+        *on(move.scout_is_starting, wait(2)),
+        *on(has(names.SLOW_ANYWHERE), pods_start(wanted=True)),
+    ),
     _journey("undone restart", move.new_image_and_graceful_drain, *move.RESTART_FAILS),
     _journey(
         "freeze",

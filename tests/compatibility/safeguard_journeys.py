@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import json
 from collections.abc import Callable
 from functools import partial
 from typing import Final
@@ -28,7 +29,7 @@ from tests.support.journeys import full
 from tests.support.live import CLAIM, NODE, POD, POOL, Json
 from tests.support.mishaps import Journey, Run
 from tests.support.stage import Stage
-from tests.support.workloads import replica, set_ready, with_replicas
+from tests.support.workloads import give_old_image, replica, set_drifted, set_ready, with_replicas
 from tests.support.world import DUE, YOUNG, World, node, nodeclaim, policy, workload
 
 WEB: Final = "bb2bd496"
@@ -90,6 +91,28 @@ def _requested() -> World:
     """Return a world in which a user has asked for the rotation of the older node."""
     world = scene.running()
     scene.mark(world.pool, due_before=safety.LATER)
+    scene.mark(world.claims[0], due="true")
+    return world
+
+
+def _soaking() -> World:
+    """Return a world with two Drifted nodes, of which ``drift.soak`` lets one go first."""
+    world = safety.drifted()
+    world.policies[0]["spec"]["drift"] = {"soak": "10m"}
+    world.claims[1] = nodeclaim("other", created=YOUNG)
+    world.nodes[1] = node("other", created=YOUNG)
+    world.pods.append(replica("shop", "other"))
+    set_drifted(world.claims[1], scene.FAILED_AT)
+    give_old_image(*world.claims)
+    return world
+
+
+def _requested_now() -> World:
+    """Return a world in which a user has run `rotate --now` for the older node, hours before the window."""
+    world = scene.idle(cooldownAfter="20s", safety=safety.TIMES)
+    world.policies[0]["spec"]["maintenanceWindows"][0] |= {"start": "23:00", "end": "23:59"}
+    request = {"since": "2026-11-29T19:59:00Z", "until": "2026-11-29T21:59:00Z", "claims": ["old"]}
+    scene.mark(world.pool, rotate_now=json.dumps(request, separators=(",", ":")))
     scene.mark(world.claims[0], due="true")
     return world
 
@@ -223,6 +246,17 @@ JOURNEYS: Final = (
             *on(safety.rotated("new"), delete_policy),
         ),
     ),
+    Journey(
+        "trial by day",
+        safety.one_canary,
+        (
+            *safety.BREAK_PODS,
+            *on(safety.closes(1), wait(14 * 60), safety.change_template),
+            *on(safety.rotated("new"), delete_policy),
+        ),
+    ),
+    Journey("drift soak", _soaking),
+    Journey("urgent request", _requested_now),
     Journey("old shortage", _old_shortage, on(DECIDED, delete_policy)),
     Journey("awaited", scene.idle, on(always, _add_cooling_pool)),
     Journey("ahead", _burst, on(DECIDED, delete_policy)),

@@ -32,6 +32,7 @@ KEYS: Final = frozenset(
             "spread-relaxed",
             "longest-grace",
             "failure-cause",
+            "rotate-now",
         ),
     )
 )

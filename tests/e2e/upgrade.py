@@ -25,7 +25,7 @@ from tests.scenarios.faults import PROBED_POD, set_image
 from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import SAFETY
 
-PREVIOUS_RELEASE: Final = "b260db96"
+PREVIOUS_RELEASE: Final = "872559e9"
 """The commit of release 0.5.0."""
 
 
