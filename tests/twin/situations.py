@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
 from tests.twin import catalogue
 from tests.twin.apps import LARGE
-from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster, Setup
+from tests.twin.clusters import DAY, EVERY_DAY, HOUR, MINUTE, Arrival, Cluster, Setup
 from tests.twin.measures import measure
 from tests.twin.playing import play
 from tests.twin.timeline import Timeline
+from tests.twin.variants import Variant
 from tests.twin.verdict import breaches
 
 NEVER = 1000 * DAY
@@ -24,6 +26,13 @@ def app(situation: Callable[..., None], after: timedelta = 14 * HOUR, **values: 
 def singles(count: int, cpu: str = LARGE) -> list[Arrival]:
     situation = partial(catalogue.single, cpu=cpu)
     return [Arrival(f"{cpu}-{n}", situation, 15 * HOUR + 5 * n * MINUTE) for n in range(count)]
+
+
+def recommended(*arrivals: Arrival, until: timedelta, **features: object) -> Cluster:
+    """Return a cluster with nightly windows and the recommended set-up, changed by ``features``."""
+    cluster = Cluster(arrivals, duration=until, lifetime=30 * DAY, days=EVERY_DAY)
+    cluster = Variant(recommended=True).applied_to(cluster).with_default_consolidation()
+    return replace(cluster, features=cluster.features | features)
 
 
 def judged(cluster: Cluster) -> Timeline:

@@ -92,6 +92,13 @@ class Hazard:
     outlook: Outlook = field(default=UNKNOWN, compare=False)
     since: datetime | None = field(default=None, compare=False)
     """When an awaited Pod started. A Pod that has only just started may finish within seconds."""
+    ends_a_pod: bool = field(default=False, compare=False)
+    """Whether nothing would replace the evicted Pod, so that no last chance may override the hazard."""
+
+    @property
+    def is_forcible(self) -> bool:
+        """Whether a last chance can ever override the hazard."""
+        return self.reason.traits.forcible and not self.ends_a_pod
 
 
 def find_hazards(
@@ -162,9 +169,9 @@ def health_unknown(subject: str, error: ReadError, pod: str = "") -> Hazard:
 
 def forcible_from(hazards: Sequence[Hazard], safety: Safety) -> datetime:
     """Return the time from which the node's last chance may override all of the hazards, or NEVER."""
-    if safety.on_last_chance is OnLastChance.EXPIRE or not all(
-        each.reason.traits.forcible for each in hazards
-    ):
+    if safety.on_last_chance is OnLastChance.EXPIRE:
+        return NEVER
+    if not all(each.is_forcible for each in hazards):
         return NEVER
     if safety.on_last_chance is OnLastChance.ROTATE:
         return ALWAYS
@@ -294,9 +301,10 @@ def _eviction_hazards(drain: _Drain, pod: Pod, budgets: Sequence[Budget]) -> Ite
     limits = [pdb for pdb in binding if len(matching) == 1 and not pdb.never_allows]
     if ready_pods_to_move((pod,)) and (pod.has_builtin_controller or not pod.runs_to_completion):
         yield from (
-            _unrecovered_hazards(reader, pod)
+            # The first hazard is never forced, so the others must not hide it.
+            _ordering_hazards(reader, pod)
+            or _unrecovered_hazards(reader, pod)
             or list(_degradation_hazards(reader, pod, drain.pods, limits))
-            or _ordering_hazards(reader, pod)
         )
 
 
@@ -363,7 +371,9 @@ def _ordering_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
         f"would not be recreated until Pod {awaited} is Ready, because {workloads[0].title} has"
         " podManagementPolicy: OrderedReady"
     )
-    return [_hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook_of_shortage(reader, workloads))]
+    # However long the earlier Pod has been broken, the drain would cost a second member for just as long.
+    outlook = Outlook(NEVER, f"the Pod would stay down until Pod {awaited} is repaired")
+    return [replace(_hazard(Reason.WORKLOAD_DEGRADED, pod, why, outlook), ends_a_pod=True)]
 
 
 def _unrecovered_hazards(reader: Reader, pod: Pod) -> list[Hazard]:

@@ -160,7 +160,7 @@ class Timetable:
         if not is_cancelled or latest not in self.pool.returns.moves:
             return wait
         # Before its last window, a node looks once in each window.
-        next_look = max(wait.earliest, self.calendar.window_over(latest.revision_gone))
+        next_look = max(wait.earliest, self._window_over(latest.revision_gone))
         return replace(wait, until=min(wait.until, next_look))
 
     def due_at(self, claim: Claim, now: datetime) -> datetime:
