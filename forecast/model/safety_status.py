@@ -80,7 +80,7 @@ def safety_status_of(
 
 def broken_workloads_of(fleet: Fleet, pool: Pool) -> Iterator[Broken]:
     """Yield the workloads that have still not recovered from a rotation of the NodePool."""
-    # The hook server updates its record only during a maintenance window.
+    # The hook server does not update its record during a rotation.
     for each in pool.unrecovered.broken:
         with suppress(ReadError):
             if not is_still_broken(fleet, each.workload, each.started):

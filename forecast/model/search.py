@@ -228,7 +228,8 @@ class _Candidate(Candidate):
         canary = self.canaries.is_canary(self.life, now)
         if canary:
             # The choice of the canary depends on which workloads have all their Ready Pods on the node.
-            counted = count_before_drain(self.reader, self.claim.node_name, now)
+            safety = self.situation.policy.safety
+            counted = count_before_drain(self.reader, self.claim.node_name, safety, now)
             ready = {each.identity: each.ready for each in counted}
             # A successor has the load of its old node, even if the only Ready Pod is still there.
             moved = tuple(each._replace(ready=ready.get(each.identity, 1)) for each in moved)

@@ -17,13 +17,13 @@ from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.health.moved_pods import FailingPod
-from hooks.rotation.health.recovery import missing_pods
+from hooks.rotation.health.recovery import has_recovered
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import ListTooLongError
 from hooks.rotation.model.records import Revision, VerificationRecord, Workload
 from hooks.rotation.model.verification import Soaking, phase_of
@@ -88,7 +88,7 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
     revision = expected_revision(replace(source, claims=claims))
     proven = None
     for claim in claims:
-        at = proven_at(fleet, (claim,), revision, policy.safety.canary_soak, obs.now)
+        at = proven_at(fleet, (claim,), revision, policy.safety, obs.now)
         proven = min(filter(None, (proven, at)), default=None)
         if proven is not None and proven <= obs.now:
             break
@@ -120,14 +120,14 @@ def pending_verifications(
         record = lane.verifying
         if record is None or not blocks_lane(record, policy):
             continue
-        awaited = tuple(each for each in record.workloads if _is_awaited(fleet, each, record))
+        awaited = tuple(e for e in record.workloads if _is_awaited(fleet, record, safety, e, now))
         timeout = recovery_deadline(record, safety, awaited)
         # A canary whose Pods turn unready during the soak gets more time, and then soaks again.
         if isinstance(phase_of(record), Soaking):
             timeout = add_clamped(timeout, safety.canary_soak)
         until = recovered = max(timeout, now) if awaited else now
         if record.canary and record.changes_revision:
-            proof = proven_at(fleet, obs.all_claims, record.new, safety.canary_soak, now)
+            proof = proven_at(fleet, obs.all_claims, record.new, safety, now)
             soaked = add_clamped(
                 recovered if awaited else record.recovered or now, safety.canary_soak
             )
@@ -136,9 +136,11 @@ def pending_verifications(
     return tuple(pending)
 
 
-def _is_awaited(fleet: Fleet, workload: Workload, record: VerificationRecord) -> bool:
+def _is_awaited(
+    fleet: Fleet, record: VerificationRecord, safety: Safety, workload: Workload, now: datetime
+) -> bool:
     try:
-        return missing_pods(fleet, workload, record.started) > 0
+        return not has_recovered(fleet, record, safety, workload, now)
     except ListTooLongError:
         return True
 

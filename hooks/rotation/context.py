@@ -30,6 +30,7 @@ from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_round
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.checks.successor_pools import choose_pools, open_pools
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
+from hooks.rotation.health.verdict import Terms
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW
@@ -82,6 +83,11 @@ class View:
         """The NodePool together with its RotationPolicy, or None if no valid policy applies."""
         policy = self.governance.policy
         return None if policy is None else Governed(self.obs, policy)
+
+    @lazy
+    def terms(self) -> Terms:
+        """The terms on which a Pod is judged if no rotation knows more about its workload."""
+        return Terms((self.governance.policy or DEFAULT_POLICY).safety.recovery_timeout)
 
     @lazy
     def open_pools(self) -> frozenset[str]:

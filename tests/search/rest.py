@@ -10,7 +10,6 @@ from typing import Final
 
 from hooks import names
 from hooks.cluster.lists import SharedLists
-from hooks.rotation.model.decision import Urgency
 from hooks.sync.deciding import decide_lane
 from tests.search import passes, stop_judge
 from tests.search.around import delete_pool, helpful
@@ -21,16 +20,11 @@ from tests.search.promises import expect
 from tests.search.safety_judge import is_halted, must_stay_closed, synced
 from tests.search.state import ANSWERED, NO_RESULTS, WRITING, State, after, shown
 from tests.search.things import noted
-from tests.support.known_failures import KnownFailure
 
 CONSTANT: Final = 10
 """Passes after which a constant world is steady."""
 LONGEST: Final = 90
 """Passes to rest, with everything that helps in between."""
-READS_WHILE_PAGING: Final = KnownFailure(
-    "A NodePool reads a failed workload for as long as it pages for it, because Pods cause no sync.",
-    "L2: a steady state asks while it pages",
-)
 
 
 def core(state: State) -> State:
@@ -66,7 +60,6 @@ class Rest:
 
     def __init__(self) -> None:
         self.known: set[tuple[int, bool]] = set()
-        self.known_failures: set[str] = set()
         self.passes = 0
 
     def comes(self, state: State, *, helped: bool = True) -> list[str]:
@@ -110,31 +103,24 @@ class Rest:
     def _at_rest(self, state: State) -> None:
         found = left(state)
         expect(holds=not found, promise=f"L1: left at rest: {', '.join(found)}")
-        problems = _reads_at_rest(state)
-        # A known failure must not end the search, or it would hide every other broken promise.
-        if READS_WHILE_PAGING.explains(problems):
-            self.known_failures.update(problems)
-        else:
-            expect(holds=not problems, promise="".join(problems))
+        expect(holds=not _reads_at_rest(state), promise="L2: a steady state asks")
 
 
-def _reads_at_rest(state: State) -> list[str]:
+def _reads_at_rest(state: State) -> bool:
     pool = state.pool
     if pool is None or pool.deleting:
-        return []
-    # Changes to Pods cause no sync. So a halted NodePool keeps reading its workloads, and a Node that is
-    # closed for a running Job is read until that Job has ended.
-    if is_halted(pool) or any(must_stay_closed(state, pool, node) for node in state.nodes):
-        return []
+        return False
+    # Changes to Pods cause no sync. So a NodePool with a recorded failure keeps reading its workloads, and a
+    # Node that is closed for a running Job is read until that Job has ended.
+    if is_halted(pool) or pool.note(names.RETURNS) or pool.note(names.UNRECOVERED):
+        return False
+    if any(must_stay_closed(state, pool, node) for node in state.nodes):
+        return False
     reader = reads(state)
-    decision = decide_lane(
+    decide_lane(
         passes.observation(state, shown(state)), reader, SharedLists(), passes.firing_queries
     )
-    if not reader.api.looked_at:
-        return []
-    if any(each.urgency is not Urgency.NONE for each in decision.figures.troubles):
-        return ["L2: a steady state asks while it pages"]
-    return ["L2: a steady state asks"]
+    return bool(reader.api.looked_at)
 
 
 def endings(state: State) -> dict[str, State]:

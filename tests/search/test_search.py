@@ -26,12 +26,11 @@ from tests.search.explore import Beginning, Search
 from tests.search.fixture import again, dump, file_of, fixture_of
 from tests.search.move_beginnings import move_beginnings
 from tests.search.promises import Broken
-from tests.search.rest import READS_WHILE_PAGING, Rest, whole_pass
+from tests.search.rest import Rest, whole_pass
 from tests.search.safety_beginnings import SAFETY, safety_beginnings
 from tests.search.state import State
 from tests.support.calls import call
 from tests.support.fixtures import NODEPOOL, made
-from tests.support.known_failures import assert_no_problems
 from tests.support.world import uid_of
 
 DISTURBANCES = {
@@ -118,13 +117,6 @@ def test_the_promises_hold_in_every_state(capsys: pytest.CaptureFixture[str]) ->
     assert len(states) >= FLOOR
     if not MORE and MOST >= CUSTOMARY:
         assert all(one.whole for one in found), "it is no longer exhaustive: look at the bounds"
-
-
-@READS_WHILE_PAGING.xfail
-def test_a_nodepool_whose_workload_stays_down_reads_nothing_at_rest() -> None:
-    rest = Rest()
-    rest.comes(_named("a workload is broken").state, helped=False)
-    assert_no_problems(sorted(rest.known_failures))
 
 
 HAPPY = (

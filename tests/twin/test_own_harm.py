@@ -85,7 +85,8 @@ def test_the_drift_deadline_forces_no_member_that_would_not_be_recreated(
     run = play(cluster)
     assert [name for name, _ in outages(run)] == []
     warnings = [*run.messages("WorkloadDegraded"), *run.messages("DisruptionNotAllowed")]
-    assert any("until Pod ordered-members/ordered-members-0 is" in each for each in warnings)
+    assert "ordered-members-0 is" in warnings[-1]
+    assert "will not force the drain" in warnings[-1]
 
 
 def test_a_request_is_the_last_chance_of_a_deployment_with_a_lock() -> None:

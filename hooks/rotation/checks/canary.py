@@ -39,12 +39,11 @@ def plan_verification(
 
     Without ``successor``, the record assumes the revision that the NodePool's next node is expected to have.
     """
-    workloads = tuple(count_before_drain(reader, claim.node_name, obs.now))
+    workloads = tuple(count_before_drain(reader, claim.node_name, policy.safety, obs.now))
     if not workloads:
         return None
     revision = expected_revision(obs) if successor is None else successor.revision
-    soak = policy.safety.canary_soak
-    proven = proven_at(reader, obs.all_claims, revision, soak, obs.now, first=claim.name)
+    proven = proven_at(reader, obs.all_claims, revision, policy.safety, obs.now, first=claim.name)
     unproven = proven is None or proven > obs.now
     # After a workload has not recovered, nodes are drained one at a time until a rotation succeeds.
     canary = policy.safety.enforce and (unproven or obs.pool.is_under_suspicion)

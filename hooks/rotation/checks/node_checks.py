@@ -9,11 +9,11 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate, Situation
-from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.failing_pods import blocker_while_there_is_time
 from hooks.rotation.checks.failover import describe_missing_failovers
 from hooks.rotation.checks.hazards import JOB_REASONS, Hazard, blocking_hazard, forcible_from
 from hooks.rotation.checks.jobs import describe_endless_wait
+from hooks.rotation.health.drift import drifted_early
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
 from hooks.rotation.model.durations import ALWAYS

@@ -132,12 +132,15 @@ def _failures_on(
 ) -> Iterator[FailingPod]:
     pods = sorted(reader.pods_on(node), key=lambda pod: pod.key)
     running = {pod.key for pod in reschedulable_pods(pods) if not pod.deleting}
-    runs_workloads = any(judge(pod, now).is_healthy for pod in pods if pod.key in running)
+    healthy = {
+        pod.key for pod in pods if judge(pod, now, Terms(safety.recovery_timeout)).is_healthy
+    }
+    runs_workloads = not running.isdisjoint(healthy)
     losses = []
     has_failure = False
     for pod in pods:
         workload = workload_of(pod)
-        if workload is None or judge(pod, now, Terms(safety.recovery_timeout)).is_healthy:
+        if workload is None or pod.key in healthy:
             continue
         terms = replace(
             terms_after_drain(rotation, safety, workload),

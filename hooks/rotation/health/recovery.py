@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.health.controllers import (
+    Health,
     belongs_to,
     read_health,
     read_pods,
@@ -31,7 +32,9 @@ SLOW_STARTUP: Final = timedelta(minutes=5)
 _MAX_QUOTE_LENGTH: Final = 200
 
 
-def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Workload]:
+def count_before_drain(
+    reader: Reader, node: str, safety: Safety, now: datetime
+) -> Iterator[Workload]:
     """Yield each workload that has a Ready Pod on the Node, with its current numbers of Pods."""
     # A Pod whose template names its node cannot recover anywhere else.
     pods = [p for p in ready_pods_to_move(reader.pods_on(node)) if not p.assigned_at_creation]
@@ -50,7 +53,8 @@ def count_before_drain(reader: Reader, node: str, now: datetime) -> Iterator[Wor
         if health.size:
             # A Pod on another node that is Ready only between its crashes must not be awaited.
             others = (pod for pod in health.pods if pod.ready and pod.node_name != node)
-            ready = health.ready - sum(judge(pod, now).is_failing for pod in others)
+            terms = Terms(safety.recovery_timeout)
+            ready = health.ready - sum(judge(pod, now, terms).is_failing for pod in others)
             yield workload._replace(ready=max(ready, 1), unready=health.unready)
 
 
@@ -114,6 +118,12 @@ def has_recovered(
         return True
     verdicts = judge_moved_pods(reader, record, safety, workload, now)
     return all(v.is_healthy or v.cause is Cause.WORKLOAD for v in verdicts if v.pod.ready)
+
+
+def has_no_working_pod(workload: Workload, health: Health, terms: Terms, now: datetime) -> bool:
+    """Return whether the workload wants Pods, and has none that is Ready and outside a crash loop."""
+    crashing = sum(pod.ready and judge(pod, now, terms).sign.is_error for pod in health.pods)
+    return not workload.finite and health.size > 0 and health.ready <= crashing
 
 
 def terms_after_drain(record: VerificationRecord, safety: Safety, workload: Workload) -> Terms:

@@ -15,10 +15,11 @@ from typing import Final
 
 from hooks.rotation.health.controllers import ready_pods_to_move
 from hooks.rotation.health.soak import soak_end
-from hooks.rotation.health.verdict import judge
+from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.records import Revision
 from hooks.rotation.model.verdicts import Verdict
@@ -45,7 +46,7 @@ def proven_at(
     reader: Reader,
     claims: Iterable[Claim],
     revision: Revision | None,
-    soak: timedelta,
+    safety: Safety,
     now: datetime,
     *,
     first: str = "",
@@ -63,7 +64,8 @@ def proven_at(
         node = reader.node(claim.node_name)
         pods = reader.pods_on(claim.node_name) if node is not None and node.ready else ()
         for pod in ready_pods_to_move(pods):
-            if (at := _soak_end_on(claim, judge(pod, now), soak)) < NEVER:
+            verdict = judge(pod, now, Terms(safety.recovery_timeout))
+            if (at := _soak_end_on(claim, verdict, safety.canary_soak)) < NEVER:
                 earliest = min(at, earliest or at)
         if earliest is not None and earliest <= now:
             break

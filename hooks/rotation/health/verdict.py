@@ -12,7 +12,6 @@ from typing import Final
 
 from hooks.rotation.model.durations import ALWAYS, NEVER, ZERO, add_clamped
 from hooks.rotation.model.pods import STARTING_REASONS, Pod
-from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.verdicts import Cause, Sign, State, Verdict
 from hooks.rotation.policy.windows import DAY
 
@@ -42,7 +41,7 @@ _SIGNS_OF_A_START: Final = frozenset(
 class Terms:
     """What the verdict needs to know, and the Pod does not show."""
 
-    timeout: timedelta = Safety().recovery_timeout
+    timeout: timedelta
     """The policy's ``recoveryTimeout``."""
     time_to_start: timedelta = ZERO
     """The time for a start without an error, if that is longer than ``timeout``."""
@@ -59,10 +58,7 @@ class Terms:
     """Whether the Pod's node differs from its predecessor's node."""
 
 
-_USUAL_TERMS: Final = Terms()
-
-
-def judge(pod: Pod, now: datetime, terms: Terms = _USUAL_TERMS) -> Verdict:
+def judge(pod: Pod, now: datetime, terms: Terms) -> Verdict:
     """Return whether the Pod is healthy, starting or failing, since when, and what the cause points to."""
     sign = _sign_of(pod, now, terms)
     if sign is Sign.READY:

@@ -123,9 +123,8 @@ def _end_canary(rotation: Rotation, situation: Situation, record: VerificationRe
         for each in record.workloads
     ):
         return Upkeep()
-    soak = situation.policy.safety.canary_soak
     revision = record.new or expected_revision(situation.obs)
-    proof = proven_at(reader, situation.obs.all_claims, revision, soak, now)
+    proof = proven_at(reader, situation.obs.all_claims, revision, situation.policy.safety, now)
     proven = proof is not None and proof <= now
     if not proven and not is_pressed_for_time(situation):
         return Upkeep()

@@ -11,8 +11,8 @@ from dataclasses import replace
 from datetime import timedelta
 
 from hooks import names
-from hooks.rotation.checks.drift import EARLY_DRIFT, drifted_early
 from hooks.rotation.context import View
+from hooks.rotation.health.drift import EARLY_DRIFT, drifted_early
 from hooks.rotation.model.decision import LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.records import DriftProbe

@@ -12,10 +12,10 @@ from enum import StrEnum
 from typing import Final
 
 from hooks import names
-from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.checks.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
+from hooks.rotation.health.drift import is_outdated, next_node_differs
 from hooks.rotation.health.evidence import new_claims, successor_claim
 from hooks.rotation.health.recovery import (
     judge_moved_pods,
@@ -133,7 +133,7 @@ def _choose_trial(view: View, policy: Policy, failures: FailedRotations) -> str:
     # The current trial comes first, so that a rotation in progress is not given up for another one.
     hosts.sort(key=lambda claim: claim.name != failures.trial)
     for claim in hosts:
-        if not claim.deleting and _is_outdated(view, failures.move, claim):
+        if not claim.deleting and is_outdated(view.obs, claim, failures.move):
             return claim.name
     return ""
 
@@ -159,20 +159,6 @@ def _drifted_hosts_of_broken_pods(
         failing = [each.pod for each in verdicts if not each.is_healthy]
         hosts += [drifted[pod.node_name] for pod in failing if pod.node_name in drifted]
     return hosts
-
-
-def _is_outdated(view: View, record: VerificationRecord, claim: Claim) -> bool:
-    """Return whether the NodePool's next node would differ from this new node."""
-    # Karpenter's condition is the judge, because it compares hashes only within one hash version.
-    if not claim.drifted:
-        return False
-    # The template has changed since the node was created.
-    if claim.revision.nodepool_hash != view.pool.template_hash:
-        return True
-    # A node that was Drifted from its creation would be replaced by another such node, again and again.
-    if claim.node_name == record.successor:
-        return not record.drifted
-    return not drifted_early(claim)
 
 
 # --- The end of the halt. ---
@@ -225,15 +211,10 @@ def _may_fail_again(
 
 def _changed_revision_is_proven(view: View, policy: Policy, record: VerificationRecord) -> bool:
     """Return whether the NodePool's next node will differ from the failed one, and is known to work."""
+    if not next_node_differs(view.obs, record):
+        return False
     revision = expected_revision(view.obs)
-    successor = successor_claim(view.obs.claims, record)
-    # While the failed node exists, its Drifted condition shows whether anything has changed.
-    if successor is not None and not _is_outdated(view, record, successor):
-        return False
-    # Afterwards only the stored revision is left to compare with.
-    if successor is None and revision == record.new:
-        return False
-    proof = proven_at(view.reader, view.obs.claims, revision, policy.safety.canary_soak, view.now)
+    proof = proven_at(view.reader, view.obs.claims, revision, policy.safety, view.now)
     return proof is not None and proof <= view.now
 
 

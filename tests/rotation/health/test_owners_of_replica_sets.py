@@ -67,7 +67,7 @@ def test_two_lanes_do_not_drain_the_stable_pod_and_the_canary_together(
 @pytest.mark.parametrize(("kind", "label"), OWNERS)
 def test_the_verification_counts_the_pods_of_all_replica_sets(kind: str, label: str) -> None:
     stable, canary = replica(label, "stable", "old"), replica(label, "canary", "other")
-    (moved,) = count_before_drain(cluster(kind, label, stable, canary), "old", NOW)
+    (moved,) = count_before_drain(cluster(kind, label, stable, canary), "old", Safety(), NOW)
     assert missing_pods(cluster(kind, label, canary), moved, NOW) == 1
     assert missing_pods(cluster(kind, label, stable, canary), moved, NOW) == 0
 

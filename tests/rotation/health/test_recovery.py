@@ -53,19 +53,23 @@ def test_only_workloads_with_a_ready_pod_that_can_move_are_recorded() -> None:
         pod("deleted-0"),
         wanted={"db": 2, "crashing": 1, "pinned": 1},
     )
-    assert list(count_before_drain(reader, "old", NOW)) == [
+    assert list(count_before_drain(reader, "old", Safety(), NOW)) == [
         Workload("shop", "StatefulSet", "db", 1, 1)
     ]
 
 
 def test_a_workload_that_may_not_be_read_is_not_recorded() -> None:
     reader = reader_of(pod("db-0"), error=Refused(403, "forbidden"))
-    assert list(count_before_drain(reader, "old", NOW)) == []
+    assert list(count_before_drain(reader, "old", Safety(), NOW)) == []
 
 
 def test_a_sync_that_runs_out_of_time_records_no_incomplete_list() -> None:
     with pytest.raises(OutOfTime):
-        list(count_before_drain(reader_of(pod("db-0"), error=OutOfTime("late")), "old", NOW))
+        list(
+            count_before_drain(
+                reader_of(pod("db-0"), error=OutOfTime("late")), "old", Safety(), NOW
+            )
+        )
 
 
 @pytest.mark.parametrize(
@@ -109,7 +113,7 @@ def test_a_pod_that_keeps_restarting_is_awaited_only_if_it_is_drained(
     node: str, ready: int
 ) -> None:
     reader = reader_of(crashed("db-0", node, restarts=400), pod("db-1"), wanted={"db": 2})
-    assert [each.ready for each in count_before_drain(reader, "old", NOW)] == [ready]
+    assert [each.ready for each in count_before_drain(reader, "old", Safety(), NOW)] == [ready]
 
 
 def test_a_new_pod_without_a_ready_condition_has_not_recovered() -> None:

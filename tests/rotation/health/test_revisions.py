@@ -10,6 +10,7 @@ import pytest
 from hooks.rotation.health.revisions import proven_at
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.records import Revision
 from tests.rotation.health.objects import MINUTE, NOW, claim, pod, reader_of
 
@@ -20,7 +21,7 @@ WORKING = pod("db-0", "new", ready_since=NOW - 2 * MINUTE)
 
 def proof(*pods: Pod, host: Claim = HOST, node_ready: bool = True) -> datetime | None:
     reader = reader_of(*pods, nodes=[Node("new", ready=node_ready)])
-    return proven_at(reader, [host], NEW, 5 * MINUTE, NOW)
+    return proven_at(reader, [host], NEW, Safety(), NOW)
 
 
 def test_the_soak_counts_from_the_first_pod_that_became_ready() -> None:

@@ -31,7 +31,7 @@ def starting(minutes: int, **changes: Any) -> Pod:
 
 
 def in_words(pod: Pod, **terms: Any) -> str:
-    verdict = judge(pod, NOW, Terms(**terms))
+    verdict = judge(pod, NOW, Terms(**{"timeout": 15 * MINUTE} | terms))
     return (
         f"{verdict.state} {verdict.sign} {verdict.cause}" if verdict.is_failing else verdict.state
     )
@@ -102,7 +102,7 @@ def test_what_a_workload_does_on_any_node_points_to_the_workload() -> None:
 def test_a_pod_without_a_valid_status_is_never_healthy_and_no_evidence(status: object) -> None:
     metadata = {"name": "db-0", "creationTimestamp": "2026-01-01T00:00:00Z"}
     pod = parse_pod_leniently({"metadata": metadata, "spec": {"nodeName": "new"}, "status": status})
-    verdict = judge(pod, NOW, Terms(was_unsteady=True))
+    verdict = judge(pod, NOW, Terms(15 * MINUTE, was_unsteady=True))
     assert (verdict.is_healthy, verdict.sign, verdict.cause) == (
         False,
         Sign.NO_STATUS,
@@ -141,7 +141,7 @@ def test_only_recent_trouble_makes_a_pod_unsteady(pod: Pod, expected: bool) -> N
 
 def test_a_relapse_restarts_the_soak() -> None:
     def end(*pods: Pod) -> datetime:
-        return soak_end([judge(each, NOW) for each in pods], 5 * MINUTE)
+        return soak_end([judge(each, NOW, Terms(15 * MINUTE)) for each in pods], 5 * MINUTE)
 
     assert end(moved("db-0")) == STARTED + 5 * MINUTE
     assert end(moved("db-0"), moved("db-1", ready_since=NOW)) == NOW + 5 * MINUTE
@@ -159,4 +159,4 @@ def test_a_relapse_restarts_the_soak() -> None:
     ],
 )
 def test_a_relapse_is_noticed_even_between_two_syncs(pod: Pod, expected: bool) -> None:
-    assert has_relapsed(judge(pod, NOW), NOW - 10 * MINUTE) is expected
+    assert has_relapsed(judge(pod, NOW, Terms(15 * MINUTE)), NOW - 10 * MINUTE) is expected

@@ -147,11 +147,9 @@ def test_only_the_latest_workloads_are_read() -> None:
     assert troubles == (Trouble("", WEB, Urgency.NONE),)
 
 
-def test_a_workload_that_is_up_is_read_only_in_a_window(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Fleet, "controller", refuse)
-    entry = replace(went_back(OWN_FAULT), is_up=True)
-    assert urgencies(entry) == [Urgency.NONE]
-    assert urgencies(entry, at="26h30m") == [Urgency.WORKLOAD_DOWN]
+def test_a_workload_that_goes_down_between_the_windows_is_urgent() -> None:
+    assert urgencies(went_back(OWN_FAULT), at="14h") == [Urgency.NONE]
+    assert urgencies(went_back(OWN_FAULT), at="14h", up=False) == [Urgency.WORKLOAD_DOWN]
 
 
 def test_a_retry_does_not_change_the_time_by_which_alerts_tell_returns_apart() -> None:
@@ -161,7 +159,7 @@ def test_a_retry_does_not_change_the_time_by_which_alerts_tell_returns_apart() -
     assert {each.returned_at for each in find_troubles(view)} == {returns[0].at}
 
 
-def test_between_the_windows_a_broken_workload_is_read_until_it_is_up() -> None:
+def test_between_the_windows_a_broken_workload_is_read_until_it_has_recovered() -> None:
     broken = Broken(WEB._replace(ready=2), "old", NOW)
 
     def changes(entry: Broken, *objects: Object) -> list[str | None]:
@@ -169,29 +167,16 @@ def test_between_the_windows_a_broken_workload_is_read_until_it_is_up() -> None:
         written = sync("4h", policy(), pool(marks=marks), *objects).annotations
         return [value for key, value in written.items() if key == names.UNRECOVERED]
 
-    degraded = replace(broken, is_up=True)
     assert changes(broken, deployment("web", replicas=2), web(ready=False)) == []
-    assert changes(broken, deployment("web", replicas=2), web()) == [
-        to_annotation(Unrecovered((degraded,)))
-    ]
+    assert changes(broken, deployment("web", replicas=2), web()) == []
     assert changes(broken, deployment("web"), web()) == [None]
-    assert changes(degraded, deployment("web"), web()) == []
 
 
-def test_the_commands_see_a_repair_before_the_next_window() -> None:
-    entry = replace(went_back(OWN_FAULT), is_up=True)
-    world = (
-        MOVE_FIRST,
-        pool(marks=ours(returns=to_annotation(Returns((entry,))))),
-        old_node("200h"),
-    )
-
-    def returns(*pods: Object) -> tuple[Return, ...]:
-        return observe("4h", *world, *pods)[0].pool.returns.moves
-
-    assert returns(web()) == (entry,)
-    assert returns(pod("other", "a")) == ()
-    assert returns() == (entry,), "a dump without Pods does not show that the workload is gone"
+def test_a_sync_between_the_windows_sees_a_repair() -> None:
+    marks = ours(returns=to_annotation(Returns((went_back(OWN_FAULT),))))
+    world = (MOVE_FIRST, pool(marks=marks), old_node("200h"))
+    assert names.RETURNS not in sync("14h", *world, deployment("web"), web()).annotations
+    assert sync("14h", *world).annotations[names.RETURNS] is None
 
 
 @pytest.mark.parametrize("hours", [[-21.5], [-45.5, -21.5]], ids=["one return", "two returns"])
@@ -201,10 +186,3 @@ def test_the_plan_names_a_return_as_the_blocker_of_an_overdue_node(hours: list[f
     world = (rules, pool(marks=ours(returns=to_annotation(returns))), old_node("200h"), web())
     rotations = planned(*world, flags="--for 7d")["rotations"]
     assert rotations[0]["overdueReason"] == "WaitingAfterReturn"
-
-
-def test_a_coming_expiry_that_does_not_page_causes_no_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Fleet, "controller", refuse)
-    monkeypatch.setattr(Fleet, "node", refuse)
-    entry = replace(went_back(LOCK, REGISTRY), is_up=True, next_node_works=True)
-    assert urgencies(entry, left="40h") == [Urgency.NONE] * 2

@@ -14,8 +14,9 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
 from hooks.rotation.model.reader import ReadError, budgets_of
-from hooks.rotation.model.records import FailedRotations, VerificationRecord, Workload
+from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
+from hooks.rotation.move.repairs import rotation_of
 from hooks.rotation.reports.present.revisions import Suspect
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.halt import name_workloads
@@ -105,7 +106,7 @@ def _about_workload(view: View, state: WorkloadState) -> NextStep:
     for entry in reversed(view.pool.returns.moves):
         old = view.claim_named(entry.claim)
         if old is not None and entry.successor in hosts and not _has_other_cause(view, state):
-            suspect = Suspect(view, _rotation_of(entry, old))
+            suspect = Suspect(view, rotation_of(entry, old))
             return (
                 suspect.replacement() if suspect.is_corrected else _after_return(view, entry, old)
             )
@@ -117,7 +118,7 @@ def _about_workload(view: View, state: WorkloadState) -> NextStep:
 
 def _has_other_cause(view: View, state: WorkloadState) -> bool:
     """Return whether the workload's Pods report something that no other machine image would change."""
-    causes = {judge(pod, view.now).cause for pod in state.failing}
+    causes = {judge(pod, view.now, view.terms).cause for pod in state.failing}
     return causes == {Cause.WORKLOAD}
 
 
@@ -179,23 +180,12 @@ def _end_of_halt(
 # --- A return. ---
 
 
-def _rotation_of(entry: Return, old: Claim) -> VerificationRecord:
-    return VerificationRecord(
-        old.name,
-        entry.at,
-        old=old.revision,
-        new=entry.revision,
-        successor=entry.successor,
-        pool=entry.pool,
-    )
-
-
 def _after_return(view: View, entry: Return, old: Claim) -> NextStep:
     for claim, move in moves_in_progress(view):
         if claim is old and move.returned is None:
             return _wait(view, "noderotation is trying the move again.")
     causes = {each.points_to for each in entry.failures}
-    record = _rotation_of(entry, old)
+    record = rotation_of(entry, old)
     is_taken_back = entry.drifted and not old.drifted
     if Cause.REVISION in causes and is_taken_back:
         return _wait(view, "The change has been taken back, so the old node can stay.")

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from shlex import quote
 
-from hooks.rotation.checks.drift import drifted_early
 from hooks.rotation.context import View
+from hooks.rotation.health.drift import failed_claims, next_node_differs
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.present import Action, NextStep
 from hooks.rotation.model.reader import ReadError
@@ -24,39 +24,8 @@ class Suspect:
         self._obs = view.obs.of_pool(record.pool)
         self._pool = record.pool or view.pool.name
         self._has_new_image = record.new_image not in {"", record.old.image}
-        named = {record.successor, *record.hosts, *hosts} - {""}
-        self.nodes = [
-            claim
-            for claim in self._obs.claims
-            if claim.node_name in named or claim.revision == record.new != record.old
-        ]
-
-    @property
-    def is_corrected(self) -> bool:
-        """Whether the NodePool's next node will differ from the failed ones."""
-        record = self._record
-        # Karpenter no longer updates the conditions of a node that it drains.
-        remaining = [claim for claim in self.nodes if claim.drifted or not claim.deleting]
-        if remaining:
-            return any(map(self._has_drifted_since, remaining))
-        for claim in self._obs.claims:
-            if claim.drifted or claim.deleting or not claim.registered:
-                continue
-            # After a pin, the old nodes are no longer Drifted.
-            if claim.created < record.started:
-                if record.changes_revision and claim.revision == record.old:
-                    return True
-            elif claim.revision != record.new:
-                return True
-        return False
-
-    def _has_drifted_since(self, claim: Claim) -> bool:
-        """Return whether a change has made the node Drifted. In a drift loop, every node is."""
-        if claim.revision.nodepool_hash != self._obs.pool.template_hash:
-            return claim.drifted
-        if claim.node_name == self._record.successor:
-            return claim.drifted and not self._record.drifted
-        return claim.drifted and not drifted_early(claim)
+        self.nodes = failed_claims(self._obs, record, hosts)
+        self.is_corrected = next_node_differs(self._obs, record, hosts)
 
     def correction(self) -> NextStep:
         """Return the step that keeps Karpenter from launching further faulty nodes."""

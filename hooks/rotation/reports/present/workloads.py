@@ -10,17 +10,15 @@ from typing import Final
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import Health, read_health, workloads_of_pods
 from hooks.rotation.health.evidence import new_claims
-from hooks.rotation.health.recovery import quote_cause, startup_allowance
+from hooks.rotation.health.recovery import has_no_working_pod, quote_cause, startup_allowance
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
-from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.present import Condition, WorkloadState
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.terms import seconds
-from hooks.rotation.reports.failed_workloads import has_no_working_pod
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _MAX_NODES: Final = 10
@@ -48,7 +46,8 @@ def affected_workloads(view: View) -> list[Workload]:
             pods = reschedulable_pods(view.failures_reader.pods_on(node))
             # A Pod that is Ready after a single crash is no news.
             troubled = (pod for pod in pods if not pod.ready or pod.restarts > 1)
-            found += workloads_of_pods(pod for pod in troubled if judge(pod, view.now).is_failing)
+            failing = (pod for pod in troubled if judge(pod, view.now, view.terms).is_failing)
+            found += workloads_of_pods(failing)
     for record in _drains(view):
         found += record.workloads
     return found
@@ -96,14 +95,13 @@ def _read_state(view: View, workload: Workload) -> WorkloadState:
         return WorkloadState(workload, Condition.UNKNOWN)
     if not health.size:
         return WorkloadState(workload, Condition.GONE)
-    timeout = (view.governance.policy or DEFAULT_POLICY).safety.recovery_timeout
-    terms = Terms(timeout, _time_to_start(view, workload))
+    terms = Terms(view.terms.timeout, _time_to_start(view, workload))
     verdicts = (judge(pod, view.now, terms) for pod in sorted(health.pods, key=lambda pod: pod.key))
     failing = tuple(each.pod for each in verdicts if each.is_failing)
     cause = ""
     with suppress(ReadError):
         cause = quote_cause(reader, workload, failing)
-    if has_no_working_pod(workload, health, view.now):
+    if has_no_working_pod(workload, health, terms, view.now):
         return WorkloadState(workload, Condition.DOWN, failing, cause)
     # The Pods of a large workload are not listed.
     if failing or cause or (health.unready and not health.pods):

@@ -97,8 +97,9 @@ class Verification(Generic[Phase_co]):
         if not self._needs_proof:
             return None
         revision = self.record_with_successor.new
-        soak = self.safety.canary_soak
-        return proven_at(self.view.reader, self.view.obs.all_claims, revision, soak, self.now)
+        return proven_at(
+            self.view.reader, self.view.obs.all_claims, revision, self.safety, self.now
+        )
 
     @property
     def lacks_proof(self) -> bool:

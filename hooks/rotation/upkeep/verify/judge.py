@@ -23,6 +23,7 @@ from hooks.rotation.health.recovery import (
     judge_moved_pods,
     pods_after_drain,
     quote_cause,
+    terms_after_drain,
     time_to_recover,
 )
 from hooks.rotation.health.verdict import judge
@@ -139,7 +140,7 @@ def _describe(view: View, safety: Safety, record: VerificationRecord, workload: 
     verdicts = judge_moved_pods(view.reader, record, safety, workload, view.now)
     is_explained = {each.cause for each in verdicts if not each.is_healthy} == {Cause.WORKLOAD}
     pods = pods_after_drain(view.reader, record, workload)
-    cause = quote_cause(
-        view.reader, workload, [p for p in pods if not judge(p, view.now).is_healthy]
-    )
+    terms = terms_after_drain(record, safety, workload)
+    unhealthy = [pod for pod in pods if not judge(pod, view.now, terms).is_healthy]
+    cause = quote_cause(view.reader, workload, unhealthy)
     return Broken(workload, record.claim, record.started, cause, suspect=not is_explained)

@@ -31,7 +31,7 @@ def with_successor(view: View, safety: Safety, record: VerificationRecord) -> Ve
     if record.tests_revision or not record.changes_revision:
         return record
     # The node may have another revision than the one that was expected when the rotation started.
-    proof = proven_at(view.reader, view.obs.claims, record.new, safety.canary_soak, record.started)
+    proof = proven_at(view.reader, view.obs.claims, record.new, safety, record.started)
     if proof is not None and proof <= record.started:
         return record
     return replace(record, proven=False)

@@ -1,0 +1,72 @@
+"""Reads from the NodeClaims' drift whether a user has changed the image or the template."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import timedelta
+from typing import Final
+
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.records import VerificationRecord
+
+EARLY_DRIFT: Final = timedelta(minutes=10)
+"""The age up to which the drift of a node is suspicious. Karpenter marks all nodes within this time too."""
+
+
+def drifted_early(claim: Claim) -> bool:
+    """Return whether the NodeClaim became Drifted within ten minutes of its creation."""
+    return claim.drifted_at is not None and claim.drifted_at - claim.created <= EARLY_DRIFT
+
+
+def is_outdated(obs: Observation, claim: Claim, record: VerificationRecord | None = None) -> bool:
+    """Return whether a change has made the node Drifted. In a drift loop, every node is Drifted without one.
+
+    ``record`` is the rotation whose successor the node may be.
+    """
+    # Karpenter's condition is the judge, because it compares hashes only within one hash version.
+    if not claim.drifted:
+        return False
+    if claim.revision.nodepool_hash != obs.pool.template_hash:
+        return True
+    if record is not None and claim.node_name == record.successor:
+        return not record.drifted
+    return not drifted_early(claim)
+
+
+def failed_claims(
+    obs: Observation, record: VerificationRecord, hosts: Iterable[str] = ()
+) -> list[Claim]:
+    """Return the nodes to which a failed rotation has moved Pods, and the others of their new revision."""
+    named = {record.successor, *record.hosts, *hosts} - {""}
+    return [
+        claim
+        for claim in obs.claims
+        if claim.node_name in named or claim.revision == record.new != record.old
+    ]
+
+
+def next_node_differs(
+    obs: Observation, record: VerificationRecord, hosts: Iterable[str] = ()
+) -> bool:
+    """Return whether the NodePool's next node will differ from those on which the rotation's Pods failed.
+
+    Halts, returns, repairs and ``status`` all ask this function. ``hosts`` names further failed Nodes.
+    """
+    # Karpenter no longer updates the conditions of a node that it drains.
+    failed = [c for c in failed_claims(obs, record, hosts) if c.drifted or not c.deleting]
+    if not all(claim.drifted for claim in failed):
+        return False
+    if any(is_outdated(obs, claim, record) for claim in failed):
+        return True
+    current = [c for c in obs.claims if c.registered and not c.drifted and not c.deleting]
+    # After a pin, the old nodes are no longer Drifted.
+    old = (claim for claim in current if claim.created < record.started)
+    if record.changes_revision and any(claim.revision == record.old for claim in old):
+        return True
+    if failed or record.new is None:
+        return False
+    # No failed node is left, so only the stored revision can be compared.
+    if obs.pool.template_hash not in {"", record.new.nodepool_hash}:
+        return True
+    return any(c.created >= record.started and c.revision != record.new for c in current)
