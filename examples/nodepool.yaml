@@ -1,4 +1,4 @@
-# The recommended NodePool for policy.yaml. Its nodes expire a week after the policy's maxAge, and
+# The recommended NodePool for policy.yaml. Its nodes expire four weeks after the policy's maxAge, and
 # Karpenter limits each drain to one hour.
 apiVersion: karpenter.sh/v1
 kind: NodePool
@@ -22,7 +22,7 @@ spec:
         duration: 5h20m
   template:
     spec:
-      expireAfter: 510h
+      expireAfter: 1014h
       terminationGracePeriod: 1h
       nodeClassRef:
         group: karpenter.k8s.aws

@@ -16,7 +16,7 @@ spec:
       end: "06:00"
   # The old node stays until its Pods run elsewhere.
   strategy: MoveFirst
-  # Two weeks, and a few hours in which the last window can end. The NodePool's expireAfter is a week
+  # Two weeks, and a few hours in which the last window can end. The NodePool's expireAfter is four weeks
   # longer, so that a blocked node waits for your fix instead of expiring.
   maxAge: 342h
   # A node is rotated as late as possible, and earlier only if its window would be too full.
@@ -27,8 +27,8 @@ spec:
   drift:
     # A new image runs on a tenth of the nodes first. Omit this if your windows are more than three days apart.
     soak: 20h
-    # A blocked node that has been Drifted for a week can be drained by force in a window.
-    deadline: 168h
+    # A blocked node that has been Drifted for five days can be drained by force in a window.
+    deadline: 120h
   surge:
     # Karpenter may choose any zone and capacity type that the Pods allow.
     matchNodeRequirements:

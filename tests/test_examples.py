@@ -41,13 +41,19 @@ def printed(*words: str) -> str:
     return done.stdout
 
 
-@each_example
-def test_the_policy_and_its_nodepool_have_the_recommended_settings(folder: Path) -> None:
+@pytest.mark.parametrize(
+    ("folder", "weeks"), [(FLEET.parent, 4), (FLEET, 1)], ids=["examples", "fleet-with-hard-limit"]
+)
+def test_the_policy_and_its_nodepool_have_the_recommended_settings(
+    folder: Path, weeks: int
+) -> None:
     policy = spec_of("RotationPolicy", folder)
     pool = spec_of("NodePool", folder)
     assert settings_of(policy) == RECOMMENDED_SPEC
     assert DRIFT_BUDGET in pool["disruption"]["budgets"]
-    assert hours(pool["template"]["spec"]["expireAfter"]) - hours(policy["maxAge"]) == 7 * 24
+    assert (
+        hours(pool["template"]["spec"]["expireAfter"]) - hours(policy["maxAge"]) == weeks * 7 * 24
+    )
 
 
 @each_example

@@ -12,11 +12,12 @@ spec:
       start: "02:00"
       end: "06:00"
   strategy: MoveFirst
+  # The NodePool's expireAfter is a hard limit here, so maxAge is a week lower.
   maxAge: 510h
   ageThreshold: calendar
   rotateAhead: true
   rotateDrifted: true
-  drift: {soak: 20h, deadline: 168h}
+  drift: {soak: 20h, deadline: 120h}
   surge:
     matchNodeRequirements:
       required: [kubernetes.io/arch]

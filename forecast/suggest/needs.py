@@ -25,7 +25,7 @@ from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_JOBS, DEFAULT_POLICY, Policy, Window
 from hooks.rotation.policy.findings import fatal_findings
 from hooks.rotation.policy.governance import Governance, resolve_governance
-from hooks.rotation.policy.max_age import allows_expire_after, recommended_reserve
+from hooks.rotation.policy.max_age import expire_after_with_reserve, minimum_reserve
 from hooks.rotation.policy.schedule import compute_schedule, duration_or_none
 from hooks.rotation.policy.unrotatable import could_surge, is_retired
 from hooks.rotation.policy.windows import window_figures
@@ -58,6 +58,8 @@ class Request:
     skipped_pools: Collection[str] = ()
     apply: bool = False
     """Whether the changes are made at once, so that the installation stays as it is."""
+    add_reserve: bool = False
+    """Whether the user has asked to lengthen ``expireAfter``."""
 
     @property
     def assumed(self) -> Assumptions:
@@ -217,17 +219,23 @@ def _with_max_age(needs: Needs, request: Request, now: datetime) -> Needs:
         needs, policy=replace(policy, max_age=duration_or_none(needs.pool.expire_after))
     )
     # That maxAge has an effect only once expireAfter is longer.
-    return limited if longer_expire_after(limited, now) else needs
+    return limited if longer_expire_after(limited, request, now) else needs
 
 
-def longer_expire_after(needs: Needs, now: datetime) -> timedelta | None:
+def longer_expire_after(needs: Needs, request: Request, now: datetime) -> timedelta | None:
     """Return the ``expireAfter`` with the recommended reserve, if the NodePool lacks it and can get it."""
     policy = needs.policy
     current = duration_or_none(needs.pool.expire_after)
     if policy is None or policy.max_age is None or current is None or not needs.can_change_template:
         return None
-    longer = policy.max_age + recommended_reserve(window_figures(policy.windows, now))
-    return longer if longer > current and allows_expire_after(needs.pool, longer) else None
+    figures = window_figures(policy.windows, now)
+    # The user may have lowered maxAge because expireAfter is a hard limit.
+    if current >= policy.max_age + minimum_reserve(figures) and not request.add_reserve:
+        return None
+    longer = expire_after_with_reserve(needs.pool, policy.max_age, figures)
+    if longer is None or longer <= current:
+        return None
+    return longer
 
 
 def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> Needs:

@@ -19,7 +19,7 @@ from forecast.suggest.needs import GIB, Needs, Request, disruption_of, longer_ex
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
 from hooks.rotation.model.codes import Code
-from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.durations import format_human_duration, format_manifest_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.policy.consolidation import ALWAYS, pauses_between
@@ -59,6 +59,11 @@ class PoolChange:
     """The finding that ``check`` reports until this optional change is made."""
 
     @property
+    def adds_reserve(self) -> bool:
+        """Whether the change lengthens ``expireAfter``."""
+        return self.fixes is Code.MAX_AGE_WITHOUT_RESERVE
+
+    @property
     def command(self) -> str:
         """The kubectl command that makes the change, quoted for a POSIX shell."""
         if self.label:
@@ -88,7 +93,7 @@ def pool_changes(
         _raise_limits,
         _label,
         _limit_drains,
-        partial(_add_reserve, now=now),
+        partial(_add_reserve, request=request, now=now),
         partial(_retire, request=request, now=now),
     )
     changes: list[PoolChange] = []
@@ -147,20 +152,21 @@ def _limit_drains(needs: Needs, changed: Fleet) -> PoolChange | None:
     return PoolChange(purpose, patch, required=False, drifts=True, fixes=Code.TGP_UNSET)
 
 
-def _add_reserve(needs: Needs, _: Fleet, *, now: datetime) -> PoolChange | None:
+def _add_reserve(needs: Needs, _: Fleet, *, request: Request, now: datetime) -> PoolChange | None:
     # The template applies only to new nodes, and a retired NodePool gets none.
     if is_retired(needs.pool):
         return None
-    longer = longer_expire_after(needs, now)
-    if longer is None or needs.policy is None:
+    longer = longer_expire_after(needs, request, now)
+    if longer is None or needs.policy is None or needs.policy.max_age is None:
         return None
     expire_after = format_manifest_duration(longer)
+    reserve = format_human_duration(longer - needs.policy.max_age)
     other_way = "remove maxAge"
     if lower := lowered_max_age(Timetable(needs.policy, needs.pool, now)):
         other_way = f"run this again with --max-age {format_manifest_duration(lower)}"
     purpose = (
-        f"Lengthen expireAfter to {expire_after}, so that a blocked node outlives maxAge instead of"
-        f" expiring. This drifts all nodes once. To keep expireAfter, {other_way}"
+        f"Lengthen expireAfter to {expire_after}, so that a blocked node outlives maxAge by up to"
+        f" {reserve}. This drifts all nodes once. To keep expireAfter, {other_way}"
     )
     patch = {"spec": {"template": {"spec": {"expireAfter": expire_after}}}}
     return PoolChange(

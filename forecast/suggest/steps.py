@@ -16,7 +16,6 @@ from forecast.suggest.pool_changes import (
     PAUSE,
     PoolChange,
 )
-from hooks.rotation.model.codes import Code
 
 POLICY_FILE: Final = "policies.yaml"
 
@@ -71,7 +70,7 @@ def _pool_steps(changes: Iterable[PoolChange]) -> list[Step]:
 
 
 def _topic(change: PoolChange) -> str:
-    if change.fixes is Code.MAX_AGE_WITHOUT_RESERVE:
+    if change.adds_reserve:
         return ADD_RESERVE
     # One step adds all disruption budgets, even if some NodePools need only one kind.
     return BLOCK_AND_PAUSE if change.purpose in {BLOCK_DRIFT, PAUSE} else change.purpose

@@ -181,7 +181,7 @@ def suggest(
                 if note.topic not in {"ignored objects", "no policy"}
             ),
         ],
-        _savings([each for each in checked.figures if each.pool in spans], needs, now),
+        _savings([each for each in checked.figures if each.pool in spans], needs, request, now),
         sum(len(before[name].expiries(span)) for name, span in spans.items()),
         list(
             _describe_drift([each for each in needs if each.pool.name in spans], before, after, now)
@@ -335,7 +335,7 @@ def _autoscaler_notes(fleet: Fleet) -> Iterator[str]:
 
 
 def _savings(
-    pools: Sequence[PoolSchedule], needs: Sequence[Needs], now: datetime
+    pools: Sequence[PoolSchedule], needs: Sequence[Needs], request: Request, now: datetime
 ) -> dict[str, str]:
     by_name = {each.pool.name: each for each in needs}
     savings = {}
@@ -344,7 +344,7 @@ def _savings(
             continue
         life = entry.life
         timetable = life.timetable
-        if longer := longer_expire_after(by_name[entry.pool], now):
+        if longer := longer_expire_after(by_name[entry.pool], request, now):
             with_reserve = Timetable(
                 timetable.policy, replace(timetable.pool, expire_after=longer), now
             )

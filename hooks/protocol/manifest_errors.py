@@ -86,7 +86,7 @@ _EXAMPLES: Final[Mapping[str, str]] = MappingProxyType(
         "matchExpressions": "[{key: team, operator: In, values: [shop]}]",
         "maintenanceWindows": '[{timezone: UTC, days: [Sat], start: "02:00", end: "06:00"}]',
         "exclusions": '[{start: "2026-12-24T00:00:00Z", end: "2026-12-27T00:00:00Z"}]',
-        "drift": "{soak: 20h, deadline: 168h}",
+        "drift": "{soak: 20h, deadline: 120h}",
         "surge": "{parallelism: 2}",
         "matchNodeRequirements": "{required: [kubernetes.io/arch]}",
         "forcefulFallback": "{enabled: true}",

@@ -300,7 +300,7 @@ class DriftSpec(PolicyModel):
             raise PydanticCustomError(
                 "empty",
                 f"must be longer than soak ({soak}), but is {deadline!r}. For example, write"
-                " `soak: 20h` and `deadline: 168h`",
+                " `soak: 20h` and `deadline: 120h`",
             )
         return deadline
 

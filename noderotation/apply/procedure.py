@@ -1,26 +1,34 @@
-"""Run ``suggest --apply``: check, show, ask, write, wait for the policies, and run ``doctor``."""
+"""Run ``suggest --apply``: check, show, ask, write, wait, run ``doctor``, and offer the reserve."""
 
 from __future__ import annotations
 
 import signal
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final
 
 import click
 
 from forecast.suggest.suggestion import Suggestion
-from forecast.wording import counted
+from forecast.wording import counted, named_pools
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.dry_run import DryRunClient
 from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
 from noderotation.apply import texts
+from noderotation.apply.edits import Edit
 from noderotation.apply.preflight import check_installation
 from noderotation.apply.proposal import Proposal, proposal_of
 from noderotation.apply.readiness import wait_until_ready
+from noderotation.apply.reserve import (
+    Reserve,
+    consequence_lines,
+    require_policies_in_place,
+    reserves_of,
+    unchanged_lines,
+)
 from noderotation.apply.writer import Writer, require_unchanged
 from noderotation.console import print_text, print_verbatim, printable
 from noderotation.doctor.checks import DEFAULT_WAIT, run_checks
@@ -35,6 +43,9 @@ EXIT_INTERRUPTED: Final = 130
 
 class _Stop(Exception):
     """The procedure cannot continue. The message says why."""
+
+
+_FAILURES: Final = (_Stop, ClusterError, OSError, KeyboardInterrupt, click.Abort)
 
 
 def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> int:
@@ -57,17 +68,22 @@ def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> i
                 print_text(f"Waiting until RotationPolicy {name} is Ready.")
                 wait_until_ready(cluster.connection, name)
                 ready.append(name)
-        except (_Stop, ClusterError, OSError) as error:
-            cause = f"Error: {str(error).rstrip('.')}."
-            status = EXIT_FAILED
-        except (KeyboardInterrupt, click.Abort):
-            cause = "\nInterrupted."
-            status = EXIT_INTERRUPTED
-        else:
-            return _verify(cluster, proposal, writer, access)
-        lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
-        print_text("\n".join((cause, *lines)), err=True)
-        return status
+        except _FAILURES as error:
+            cause, status = _cause_and_status(error)
+            lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
+            print_text("\n".join((cause, *lines)), err=True)
+            return status
+        status = _verify(cluster, proposal, writer, access)
+        # The reserve drifts all nodes, so it waits until noderotation is known to work.
+        if status in {EXIT_FAILED, EXIT_INTERRUPTED}:
+            return status
+        return _finish(cluster, proposal, access, status, asks=asks)
+
+
+def _cause_and_status(error: BaseException) -> tuple[str, int]:
+    if isinstance(error, KeyboardInterrupt | click.Abort):
+        return "\nInterrupted.", EXIT_INTERRUPTED
+    return f"Error: {str(error).rstrip('.')}.", EXIT_FAILED
 
 
 def _installation(cluster: AdminClient, proposal: Proposal) -> Installation:
@@ -84,8 +100,12 @@ def _check(cluster: AdminClient, proposal: Proposal) -> None:
             print_text(result_text(result), err=True)
     if any(result.outcome.status is Status.FAILED for result in results):
         raise _Stop("noderotation cannot rotate nodes yet. Fix the failed checks above")
+    _try_writes(cluster, proposal.writes)
+
+
+def _try_writes(cluster: AdminClient, edits: Sequence[Edit]) -> None:
     trial = Writer(cluster.connection, dry_run=True)
-    for edit in proposal.writes:
+    for edit in edits:
         try:
             trial.write(edit)
         except ClusterError as error:
@@ -94,7 +114,7 @@ def _check(cluster: AdminClient, proposal: Proposal) -> None:
 
 def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bool) -> None:
     if not proposal.writes:
-        print_text("\nThis command has nothing to change.")
+        print_text("\nThis command has nothing to change in the required steps.")
         return
     print_text("\n".join(("", *texts.effect_lines(proposal), "")))
     what = f"{counted(len(proposal.writes), 'change')} using {printable(describe_target(cluster))}"
@@ -103,7 +123,11 @@ def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bo
     elif not click.confirm(f"Apply {what}?"):
         raise _Stop("You did not confirm the changes")
     require_unchanged(cluster, proposal.suggestion.cluster.inputs)
-    for edit in proposal.writes:
+    _make_writes(writer, proposal.writes)
+
+
+def _make_writes(writer: Writer, edits: Sequence[Edit]) -> None:
+    for edit in edits:
         try:
             writer.write(edit)
         except ClusterError as error:
@@ -112,8 +136,7 @@ def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bo
 
 
 def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Access) -> int:
-    """Run the checks of ``doctor``, print what is left to do, and return the exit status."""
-    suggestion = proposal.suggestion
+    """Run the checks of ``doctor``, and return its exit status. If they fail, print how to continue."""
     print_text("\nRunning `noderotation doctor`, which can take a minute.")
     try:
         checks = run_checks(
@@ -131,13 +154,72 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
             )
         lines = texts.stopped_lines(proposal, writer, proposal.awaited, access.kubectl(cluster))
         print_text("\n".join(("", cause, *texts.git_lines(proposal), *lines)), err=True)
-        return status
+    return status
+
+
+def _offer_reserve(
+    cluster: AdminClient, reserves: Sequence[Reserve], writer: Writer, *, asks: bool
+) -> None:
+    """Show the reserves, and add those that no other tool manages, unless the user declines."""
+    print_verbatim(texts.change_lines(each.edit for each in reserves))
+    print_text("\n".join(("", *consequence_lines(reserves), "")))
+    own = [each for each in reserves if not each.edit.manager]
+    if not own:
+        return
+    edits = [each.edit for each in own]
+    pools = named_pools(edit.name for edit in edits)
+    what = f"the expireAfter of {pools} using {printable(describe_target(cluster))}"
+    if not asks:
+        print_text(f"Lengthening {what}.")
+    elif not click.confirm(f"Lengthen {what}?", default=False):
+        print_text("No expireAfter was changed. To add the reserve later, run this command again.")
+        return
+    # The question may have been open for long. The writer notices if a NodePool has lost its budgets.
+    require_policies_in_place(cluster.connection, own)
+    _try_writes(cluster, edits)
+    _make_writes(writer, edits)
+
+
+def _finish(
+    cluster: AdminClient, proposal: Proposal, access: Access, status: int, *, asks: bool
+) -> int:
+    """Offer the reserve, print what is left to do, and return the exit status. ``status`` is doctor's."""
+    kubectl = access.kubectl(cluster)
+    possible = reserves_of(proposal)
+    offered = []
+    if proposal.suggestion.request.add_reserve:
+        offered = possible
+        for line in unchanged_lines(proposal, possible):
+            print_text(f"\n{line}")
+    elif asks:
+        offered = [each for each in possible if not each.edit.manager]
+    if offered:
+        writer = Writer(cluster.connection)
+        try:
+            _offer_reserve(cluster, offered, writer, asks=asks)
+        except _FAILURES as error:
+            cause, status = _cause_and_status(error)
+            edits = [each.edit for each in offered if not each.edit.manager]
+            lines = texts.reserve_stopped_lines(edits, writer, kubectl)
+            print_text("\n".join((cause, *texts.git_lines(proposal), *lines)), err=True)
+            return status
     # A changed template would let Karpenter replace all nodes of a NodePool that lacks its budgets.
     if not proposal.for_git:
-        for line in texts.optional_lines(suggestion, access.kubectl(cluster)):
+        for line in texts.optional_lines(
+            proposal.suggestion, {each.edit.name for each in offered}, kubectl
+        ):
             print_text(line)
+    if not offered and any(not each.edit.manager for each in possible):
+        print_text("\n--yes alone does not lengthen expireAfter. To do that, add --add-reserve.")
+    return _conclude(proposal, offered, status)
+
+
+def _conclude(proposal: Proposal, offered: Sequence[Reserve], status: int) -> int:
+    """Print what the user still has to do, and return the exit status. ``status`` is doctor's."""
     left = list(texts.git_lines(proposal))
-    if suggestion.is_bad:
+    if managed := [each.edit.name for each in offered if each.edit.manager]:
+        left.append(f"Left for you to change in Git: the expireAfter of {named_pools(managed)}.")
+    if proposal.suggestion.is_bad:
         left.append("The policies do not solve everything. The first lines above say what remains.")
     if status == EXIT_INCOMPLETE:
         left.append(

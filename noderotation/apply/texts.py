@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
 
 from forecast.ownership import manager_of
+from forecast.suggest.steps import steps_of
 from forecast.suggest.suggestion import Suggestion
 from forecast.wording import local, named_pools
 from hooks.rotation.policy.windows import next_opening, open_occurrence
@@ -15,6 +18,10 @@ from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import why_not_ready
 from noderotation.apply.writer import Writer
 from noderotation.output.words import zone_of
+
+_CONTINUE: Final = (
+    "To continue, run this command again. It makes only the changes that are missing."
+)
 
 
 def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
@@ -91,18 +98,45 @@ def git_lines(proposal: Proposal) -> Iterator[str]:
         )
 
 
-def optional_lines(suggestion: Suggestion, kubectl: Sequence[str]) -> Iterator[str]:
-    """Yield the steps that are left to the user. ``kubectl`` is that command with its flags."""
-    for step in (step for step in suggestion.steps if not step.required):
+def optional_lines(
+    suggestion: Suggestion, offered: Collection[str], kubectl: Sequence[str]
+) -> Iterator[str]:
+    """Yield the steps that are left to the user.
+
+    ``offered`` names the NodePools whose reserve the user has seen already. ``kubectl`` is that command with
+    its flags.
+    """
+    changes = []
+    for change in (change for change in suggestion.changes if not change.required):
+        left = tuple(name for name in change.pools if not (change.adds_reserve and name in offered))
+        if left:
+            changes.append(replace(change, pools=left))
+    for step in steps_of(changes, None, applies=False):
         yield ""
         yield f"Optional: {step.message}:"
         yield from (
             f"  {shlex.join(kubectl)}{each.removeprefix('kubectl')}" for each in step.commands
         )
-    pools = {name for change in suggestion.changes if not change.required for name in change.pools}
+    pools = {name for change in changes for name in change.pools}
     stored = suggestion.cluster.inputs.pool_manifests
     if managed := pools & {each["metadata"]["name"] for each in stored if manager_of(each)}:
         yield f"For {named_pools(managed)}, make the optional changes in Git instead."
+
+
+def reserve_stopped_lines(
+    edits: Sequence[Edit], writer: Writer, kubectl: Sequence[str]
+) -> Iterator[str]:
+    """Yield which of the ``edits`` of ``expireAfter`` an unfinished run has applied, and how to undo them."""
+    sent = _sent(edits, writer)
+    if not sent:
+        yield "The policies are in place, and no expireAfter was changed."
+    else:
+        yield "The policies are in place, but the reserve is not complete."
+        yield from _progress_lines(edits, writer)
+    yield _CONTINUE
+    if sent:
+        yield "To restore expireAfter instead, run:"
+        yield from _undo_lines(sent, kubectl)
 
 
 def stopped_lines(
@@ -112,29 +146,43 @@ def stopped_lines(
 
     ``ready`` names the policies that were seen to be Ready. ``kubectl`` is that command with its flags.
     """
-    sent = [e for e in proposal.writes if e in writer.applied or e is writer.unconfirmed]
+    sent = _sent(proposal.writes, writer)
     if not sent:
         yield "Nothing was changed."
     else:
-        for label, edits in (
-            ("Applied", writer.applied),
-            ("Sent without an answer, so possibly applied", sent[len(writer.applied) :]),
-            ("Not applied", proposal.writes[len(sent) :]),
-        ):
-            if edits:
-                yield f"{label}: {_titles(edits)}."
+        yield from _progress_lines(proposal.writes, writer)
     blocked = list(_blocked_pools(proposal.suggestion, sent, ready))
     if blocked:
         yield (
             f"Warning: Karpenter's drift is blocked in {named_pools(blocked, len(blocked))}. Until a"
             " policy with rotateDrifted is Ready, nothing replaces drifted nodes there."
         )
-    yield "To continue, run this command again. It makes only the changes that are missing."
+    yield _CONTINUE
     if sent:
         yield "To undo the changes instead, run:"
-        yield from (f"  {shlex.join([*kubectl, *e.undo_arguments()])}" for e in reversed(sent))
+        yield from _undo_lines(sent, kubectl)
     elif blocked:
         yield 'To unblock drift instead, remove the disruption budget {nodes: "0", reasons: [Drifted]}.'
+
+
+def _sent(edits: Sequence[Edit], writer: Writer) -> list[Edit]:
+    return [edit for edit in edits if edit in writer.applied or edit is writer.unconfirmed]
+
+
+def _progress_lines(edits: Sequence[Edit], writer: Writer) -> Iterator[str]:
+    sent = _sent(edits, writer)
+    for label, group in (
+        ("Applied", writer.applied),
+        ("Sent without an answer, so possibly applied", sent[len(writer.applied) :]),
+        ("Not applied", edits[len(sent) :]),
+    ):
+        if group:
+            yield f"{label}: {_titles(group)}."
+
+
+def _undo_lines(sent: Sequence[Edit], kubectl: Sequence[str]) -> Iterator[str]:
+    for edit in reversed(sent):
+        yield f"  {shlex.join([*kubectl, *edit.undo_arguments()])}"
 
 
 def _blocked_pools(

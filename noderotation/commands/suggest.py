@@ -83,7 +83,17 @@ from noderotation.progress import progress_reporter
     help="Make the required changes in the cluster, after showing them and asking. Then wait for the"
     " policies, and run doctor.",
 )
-@click.option("--yes", is_flag=True, help="With --apply, do not ask for confirmation.")
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="With --apply, do not ask for confirmation. This alone never lengthens expireAfter.",
+)
+@click.option(
+    "--add-reserve",
+    is_flag=True,
+    help="With --apply, also lengthen expireAfter to four weeks after maxAge. A blocked node can then"
+    " outlive maxAge by that long. This drifts all nodes once.",
+)
 @source_flags
 @grouped("request", Request)
 @limited_forecast
@@ -101,14 +111,19 @@ def command(*, source: Source, request: Request, yes: bool, output: str) -> None
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
 
     The command changes nothing unless you add --apply. Even then it does not edit an object that Helm,
-    Argo CD, Flux or Terraform manages, and prints that change for Git. With --apply, the exit status is 1 if
-    a step fails, and 3 if something is left for you to do.
+    Argo CD, Flux or Terraform manages, and prints that change for Git. It lengthens expireAfter only if you
+    answer a separate question, or add --add-reserve to --yes. With --apply, the exit status is 1 if a step
+    fails, and 3 if something is left for you to do.
     """
     if request.apply:
         _check_apply_flags(source, yes=yes)
     elif yes:
         raise click.UsageError(
             "--yes confirms the changes of --apply. Add --apply, or remove --yes."
+        )
+    elif request.add_reserve:
+        raise click.UsageError(
+            "--add-reserve changes the cluster. Add --apply, or remove --add-reserve."
         )
     # A redirected summary must stay a YAML comment.
     with progress_reporter(only_on_terminal=True) as progress:

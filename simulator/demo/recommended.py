@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 MAX_AGE: Final = schedule.LIFETIME
 """The age at which the nodes expire with Karpenter alone, so that both runs have the same age limit."""
-RESERVE: Final = timedelta(weeks=1)
+RESERVE: Final = timedelta(weeks=4)
 WATCH_NIGHT: Final = (
     f"Watch the recommended set-up replace {manifests.SIZE} nodes at night. Each old node stays until "
     "its replacement (the successor) is Ready and its Pods run elsewhere."
@@ -75,7 +75,7 @@ class RecommendedDemo(Demo):
             f"maintenance windows {schedule.HOURS_TEXT}."
         )
         self._say(
-            "Karpenter would expire a node a week later, which leaves time to fix whatever blocks a rotation."
+            "Karpenter would expire a node four weeks later, which leaves time to fix what blocks a rotation."
         )
 
     @override

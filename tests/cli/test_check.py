@@ -175,13 +175,13 @@ def test_the_folder_of_examples_has_a_reserve_and_a_drift_deadline() -> None:
     assert (
         f"{SUFFICIENT}\n"
         "  A node is rotated in the last window before maxAge (14d6h).\n"
-        "  A node that is blocked has at least 3 more windows before it expires at age 21d6h.\n"
+        "  A node that is blocked has at least 12 more windows before it expires at age 42d6h.\n"
         f"{CAPACITY.replace('4d apart', '3d apart')}\n"
         "  Nodes live 14d on average.\n"
     ) in result.stdout
     assert "Found 0 fatal findings, 0 warnings," in result.stdout
     spec = yaml.safe_load((EXAMPLES / "policy.yaml").read_text(encoding="utf-8"))["spec"]
-    assert spec["drift"] == {"soak": "20h", "deadline": "168h"}
+    assert spec["drift"] == {"soak": "20h", "deadline": "120h"}
     folder = EXAMPLES / "saturday-only"
     assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 

@@ -71,7 +71,9 @@ def refuse(server: StandIn, name: str, reply: Reply = DENIED) -> None:
 def answer(
     monkeypatch: pytest.MonkeyPatch, typed: str, meanwhile: Callable[[], object] = str
 ) -> None:
-    def confirm(question: str) -> bool:
+    def confirm(question: str, **_: object) -> bool:
+        if question.startswith("Lengthen"):
+            return False
         assert re.fullmatch(
             r"Apply 2 changes using context \S+ \(http://127.0.0.1:\d+\)\?", question
         )

@@ -120,9 +120,9 @@ def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     assert group_of(seed) is group
     expected = RECOMMENDED_SPEC | {"maxAge": go(cluster.lifetime)}
     if cluster.longest_wait > 3 * DAY:
-        expected["drift"] = {"deadline": "168h"}
+        expected["drift"] = {"deadline": "120h"}
     assert cluster.features == expected
-    assert cluster.reserve == 7 * DAY
+    assert cluster.reserve == 28 * DAY
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)
     assert cluster.pauses_consolidation
     measurements = (ROOT / "docs" / "reference/measurements.md").read_text()

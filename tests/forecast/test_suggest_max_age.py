@@ -23,7 +23,7 @@ def lifetimes(result: Any) -> list[str]:
 
 def test_a_longer_expire_after_is_the_last_step_and_comes_with_the_other_way() -> None:
     result = suggested(pool(life="720h"))
-    assert (spec_of(result)["maxAge"], lifetimes(result)) == ("720h", ["888h"])
+    assert (spec_of(result)["maxAge"], lifetimes(result)) == ("720h", ["1392h"])
     last = result["steps"][-1]
     assert not last["required"]
     assert "drifts all nodes once" in last["message"]
@@ -33,7 +33,7 @@ def test_a_longer_expire_after_is_the_last_step_and_comes_with_the_other_way() -
 
 @pytest.mark.parametrize(
     ("life", "limit", "expected"),
-    [("720h", "552h", []), ("720h", "600h", ["768h"]), ("Never", "720h", [])],
+    [("720h", "552h", []), ("720h", "600h", ["1272h"]), ("Never", "720h", [])],
 )
 def test_the_flag_sets_the_limit(life: str, limit: str, expected: list[str]) -> None:
     result = suggested(pool(life=life), flags=f"--max-age {limit}")
@@ -41,18 +41,19 @@ def test_the_flag_sets_the_limit(life: str, limit: str, expected: list[str]) -> 
 
 
 @pytest.mark.parametrize(
-    ("days", "drift", "expire_after"),
+    ("days", "drift", "lower"),
     [
-        ("Mon-Fri", {"soak": "20h", "deadline": "168h"}, "888h"),
-        ("Wed,Sat", {"deadline": "168h"}, "888h"),
-        ("Sat", {"deadline": "168h"}, "1056h"),
+        ("Mon-Fri", {"soak": "20h", "deadline": "120h"}, "552h"),
+        ("Wed,Sat", {"deadline": "120h"}, "552h"),
+        ("Sat", {"deadline": "120h"}, "384h"),
     ],
 )
-def test_rare_windows_get_no_soak_and_a_reserve_of_two_windows(
-    days: str, drift: dict[str, str], expire_after: str
+def test_rare_windows_get_no_soak_and_a_hard_limit_leaves_two_windows(
+    days: str, drift: dict[str, str], lower: str
 ) -> None:
     result = suggested(pool(life="720h"), flags=f"--days {days}")
-    assert (spec_of(result)["drift"], lifetimes(result)) == (drift, [expire_after])
+    assert (spec_of(result)["drift"], lifetimes(result)) == (drift, ["1392h"])
+    assert result["steps"][-1]["message"].endswith(f"--max-age {lower}")
 
 
 def test_under_the_cap_of_auto_mode_only_a_lower_max_age_is_offered() -> None:
@@ -61,6 +62,18 @@ def test_under_the_cap_of_auto_mode_only_a_lower_max_age_is_offered() -> None:
     assert any(note.endswith("--max-age 312h.") for note in result["notes"])
     lowered = suggested(auto_mode("480h"), flags="--max-age 312h")
     assert (spec_of(lowered)["maxAge"], lifetimes(lowered)) == ("312h", [])
+
+
+@pytest.mark.parametrize(("grace", "expected"), [("0s", ["504h"]), (None, [])])
+def test_the_default_grace_period_of_auto_mode_counts_towards_its_cap(
+    grace: str | None, expected: list[str]
+) -> None:
+    nodepool = auto_mode("336h")
+    template = nodepool["spec"]["template"]["spec"]
+    del template["terminationGracePeriod"]
+    if grace:
+        template["terminationGracePeriod"] = grace
+    assert lifetimes(suggested(nodepool)) == expected
 
 
 def test_an_existing_policy_gets_max_age_only_on_request() -> None:

@@ -98,14 +98,15 @@ def auto_mode(life: str) -> Object:
         (
             "337h",
             pool(),
-            "no effect. To fix this, raise expireAfter to 505h, or lower maxAge to 168h.",
+            "no effect. To fix this, raise expireAfter to 1009h, or lower maxAge to 168h.",
         ),
         (
             "330h",
             pool(),
-            "may get no other before it expires. To fix this, raise expireAfter to 498h",
+            "may get no other before it expires. To fix this, raise expireAfter to 1002h",
         ),
         ("337h", auto_mode("336h"), "To fix this, lower maxAge to 168h."),
+        ("241h", auto_mode("240h"), "To fix this, raise expireAfter to 409h"),
         ("400h", auto_mode("100h"), "To fix this, remove maxAge."),
     ],
 )

@@ -13,34 +13,57 @@ from hooks.rotation.policy.feasibility import AUTO_MODE_MAX_LIFETIME
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_retired
-from hooks.rotation.policy.windows import WindowFigures
+from hooks.rotation.policy.windows import DAY, WindowFigures
 
-_MIN_RESERVE: Final = timedelta(days=7)
+_RECOMMENDED_RESERVE: Final = timedelta(weeks=4)
+"""A repair can take weeks if nothing is down, and the old node may be the last one that works."""
 _WINDOWS_IN_RESERVE: Final = 2
 _FIELD: Final = "spec.maxAge"
 
 
 def recommended_reserve(figures: WindowFigures) -> timedelta:
-    """Return by how much ``expireAfter`` should exceed ``maxAge``: a week, and at least two windows."""
+    """Return by how much ``expireAfter`` should exceed ``maxAge`` if it can be lengthened."""
+    return max(_RECOMMENDED_RESERVE, minimum_reserve(figures))
+
+
+def minimum_reserve(figures: WindowFigures) -> timedelta:
+    """Return the reserve for nodes that have a hard age limit: a week, and at least two windows."""
     openings = figures.openings
     waits = (b - a for a, b in zip(openings, openings[_WINDOWS_IN_RESERVE:], strict=False))
-    return max((_MIN_RESERVE, *waits))
+    return max((7 * DAY, *waits))
 
 
 def allows_expire_after(pool: Pool, expire_after: timedelta) -> bool:
     """Return whether the platform lets the NodePool have this ``expireAfter``."""
     if pool.built_in:
         return False
-    grace = duration_or_none(pool.termination_grace_period) or ZERO
-    return not pool.auto_mode or expire_after + grace <= AUTO_MODE_MAX_LIFETIME
+    if not pool.auto_mode:
+        return True
+    grace = duration_or_none(pool.termination_grace_period)
+    if grace is None:
+        # Auto Mode sets this default on the NodeClaims, so the NodePool does not show it.
+        grace = DAY
+    return expire_after + grace <= AUTO_MODE_MAX_LIFETIME
+
+
+def expire_after_with_reserve(
+    pool: Pool, max_age: timedelta, figures: WindowFigures
+) -> timedelta | None:
+    """Return the ``expireAfter`` to recommend for ``max_age``, or None if the platform allows no reserve."""
+    # The recommended reserve never fits into the lifetime of a node in EKS Auto Mode.
+    for reserve in (recommended_reserve(figures), minimum_reserve(figures)):
+        if allows_expire_after(pool, max_age + reserve):
+            return max_age + reserve
+    return None
 
 
 def lowered_max_age(timetable: Timetable) -> timedelta | None:
-    """Return the ``maxAge`` that leaves the recommended reserve, or None if nodes could not keep it."""
+    """Return the ``maxAge`` that leaves the minimum reserve, or None if nodes could not keep it."""
     schedule = timetable.schedule
     if schedule.expire_after is None:
         return None
-    max_age = schedule.expire_after - recommended_reserve(schedule)
+    # A lower maxAge shortens the life of every node, so the recommended reserve would cost too much.
+    max_age = schedule.expire_after - minimum_reserve(schedule)
     return max_age if max_age > schedule.shortest_max_age else None
 
 
@@ -81,9 +104,8 @@ def max_age_findings(timetable: Timetable) -> Iterator[Finding]:
 
 
 def _reserve_advice(timetable: Timetable, max_age: timedelta) -> str:
-    longer = max_age + recommended_reserve(timetable.schedule)
     ways = []
-    if allows_expire_after(timetable.pool, longer):
+    if longer := expire_after_with_reserve(timetable.pool, max_age, timetable.schedule):
         ways.append(f"raise expireAfter to {format_manifest_duration(longer)}")
     if lower := lowered_max_age(timetable):
         ways.append(f"lower maxAge to {format_manifest_duration(lower)}")

@@ -43,7 +43,7 @@ def test_it_passes_with_the_recommended_set_up(ran: Ran) -> None:
     parsed = parse_policy(first["RotationPolicy"])
     assert isinstance(parsed, Policy)
     assert settings_of(manifest_of(parsed)["spec"]) == RECOMMENDED_SPEC | {"surge": surge}
-    assert (policy["maxAge"], pool["template"]["spec"]["expireAfter"]) == ("480h", "648h")
+    assert (policy["maxAge"], pool["template"]["spec"]["expireAfter"]) == ("480h", "1152h")
     assert DRIFT_BUDGET in pool["disruption"]["budgets"]
 
 
@@ -75,7 +75,8 @@ def test_the_comparison_counts_neither_a_move_nor_an_empty_successor_as_harm(ran
 
 def test_the_page_lasts_until_the_nodes_would_expire(ran: Ran) -> None:
     page = ran.history.with_name("noderotation-demo.html").read_text(encoding="utf-8")
-    assert "contains 12 rotations" in page
+    # The reserve is longer than maxAge, so each node is rotated twice in that time.
+    assert "contains 24 rotations" in page
     assert "12 would expire" in page
 
 
