@@ -329,6 +329,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: duration(self) >= duration('1us')
                           message: deadline must be a duration greater than zero, such as 168h
+                    repairOutsideWindows:
+                      description: >-
+                        Whether noderotation replaces a Drifted node at any hour if its image or template keeps
+                        a workload down, although other Pods work on that node. This lets you end an outage
+                        by pinning the last good image. A broken node on which no Pod works never waits for a
+                        window. The default is false.
+                      type: boolean
                 strategy:
                   description: >-
                     Specifies the order in which a node is replaced. Surge waits until the successor is

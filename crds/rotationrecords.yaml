@@ -117,7 +117,8 @@ spec:
                   type: string
                   maxLength: 253
                   description: >-
-                    Why the attempt started: Age, Drift, Requested, RequestedNow, Ahead or Trial. Without an
+                    Why the attempt started: Age, Drift, Requested, RequestedNow, Ahead, Repair or Trial.
+                    A Trial is a repair during a halt. Without an
                     attempt, why the node was deleted, such as Underutilized.
                 message:
                   type: string

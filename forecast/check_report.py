@@ -259,7 +259,8 @@ def _timezone_notes(policy: Policy) -> Iterator[str]:
 
 
 def _drift_findings(policy: Policy) -> Iterator[Finding]:
-    if (policy.drift_soak or policy.drift_deadline) and not policy.rotate_drifted:
+    is_set = policy.drift_soak or policy.drift_deadline or policy.repairs_outside_windows
+    if is_set and not policy.rotate_drifted:
         yield warning(
             ObjectCode.SETTING_IGNORED,
             "spec.drift has no effect, because noderotation does not rotate Drifted nodes under this "

@@ -24,6 +24,7 @@ RECOMMENDED_POLICY: Final = replace(
     rotate_drifted=True,
     drift_soak=timedelta(hours=20),
     drift_deadline=timedelta(hours=120),
+    repairs_outside_windows=True,
     # Karpenter then chooses the zone and the capacity type, as far as the Pods leave it the choice.
     required=(names.ARCH_LABEL,),
 )

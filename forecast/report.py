@@ -27,7 +27,7 @@ from forecast.model.present_status import describe_down
 from forecast.model.safety_status import (
     broken_workloads_of,
     describe_broken,
-    describe_trial,
+    describe_repairs,
     drift_loop_of,
 )
 from forecast.model.simulated_node import Assumptions, SimulatedNode
@@ -299,8 +299,8 @@ def _safety_findings(fleet: Fleet, plan: Plan) -> Iterator[check_report.Row]:
             # The plan itself counts only the outages that have yet to begin.
             if down := describe_down(fleet, pool, plan.now):
                 message = f"{down} {message}"
-            if trial := describe_trial(each.halt):
-                message += f" {trial} The plan shows what happens if they do not."
+            if repairs := describe_repairs(pool, plan.now):
+                message += f" {repairs} The plan shows what happens if the Pods do not recover."
             yield check_report.Row(Finding("fatal", Reason.HALTED, message), policy.name, pool.name)
         for broken in broken_workloads_of(fleet, pool):
             finding = Finding("warning", names.WORKLOAD_NOT_RECOVERED, describe_broken(broken))

@@ -89,6 +89,8 @@ ROTATE_NOW: Final = PREFIX + "rotate-now"
 
 ``noderotation rotate --now`` sets this annotation, and a sync removes it when the request is over.
 """
+REPAIR: Final = PREFIX + "repair"
+"""The Drifted NodeClaims whose Pods are broken, and which of them need no maintenance window (JSON)."""
 RENEWED_BEFORE: Final = PREFIX + "renewed-before"
 """The ``due-before`` value for which the RenewalCompleted Event has already been emitted."""
 
@@ -419,6 +421,7 @@ ROTATION_STARTED: Final = "RotationStarted"
 ROTATION_COMPLETED: Final = "RotationCompleted"
 RENEWAL_COMPLETED: Final = "RenewalCompleted"
 ROTATE_NOW_ENDED: Final = "RotateNowEnded"
+REPAIR_PLANNED: Final = "RepairPlanned"
 ROTATION_POSTPONED: Final = "RotationPostponed"
 ROTATION_WAITING: Final = "RotationWaiting"
 WINDOW_MISSED: Final = "WindowMissed"

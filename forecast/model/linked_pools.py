@@ -15,7 +15,8 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import budgets_of
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.governance import resolve_governance
-from hooks.rotation.state.workloads import is_disrupted, workloads_of, workloads_on
+from hooks.rotation.state.workloads import workloads_of, workloads_on
+from hooks.rotation.successor.pod_requests import is_disrupted
 
 
 def linked_pools(fleet: Fleet, pool: Pool, now: datetime) -> frozenset[str]:

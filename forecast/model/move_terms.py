@@ -43,8 +43,7 @@ def terms_of_move(
         return None
     calendar = situation.timetable.calendar
     closes = calendar.window_over(start)
-    request = situation.pool.urgent
-    if request is not None and situation.pool.is_urgent(node.claim.name, start):
+    if request := situation.pool.request_for(node.claim.name, start):
         closes = max(closes, request.until)
     overdue = add_clamped(closes, OVERTIME)
     # A node with a hazard is rotated only on its last chance.

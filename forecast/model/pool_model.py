@@ -28,7 +28,6 @@ from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.policy.ahead import NOTHING_AHEAD, is_ahead
 from hooks.rotation.policy.timetable import Timetable
-from hooks.rotation.state.halt import halt_of
 
 
 class World(NamedTuple):
@@ -58,9 +57,6 @@ class PoolModel:
         self.events, self.cluster, self.karpenter, self.all_pools = world
         self.all_pools.append(self)
         self._sync = sync
-        halt = halt_of(obs.pool, policy)
-        self.trial = "" if halt is None else halt.trial
-        """The name of the one NodeClaim that is rotated although the NodePool is halted, or empty."""
         self.state = SimulatedPool(obs, policy, self.events)
         self.cluster.simulated_pools[obs.pool.name] = self.state
         self._at_rest = without_rotations(obs.pool)
@@ -113,15 +109,14 @@ class PoolModel:
         else:
             situation = self.state.situation(lane.number)
         situation.timetable = self.timetable()
+        situation.soak_starts = self.evidence.soak_starts
         situation.ahead = NOTHING_AHEAD if self.ahead is None else self.ahead.plan
         return situation
 
-    def blocker_in(self, lane: Lane, trial: str = "") -> StartBlocker | None:
-        """Return why the lane can start no rotation, or not even that of the NodeClaim named ``trial``."""
+    def blocker_in(self, lane: Lane) -> StartBlocker | None:
+        """Return why the lane can start no rotation."""
         situation = self.state.pool_situation(lane.number)
         situation.timetable = self.timetable()
-        if trial:
-            situation.rotated_claim = trial
         return pool_blocker(situation)
 
     def mark_if_early(self, node: SimulatedNode, start: datetime) -> bool:

@@ -134,23 +134,15 @@ class PoolSimulator:
         """
         model = self._model
         now = model.now
-        trial = [n for n in model.queue if n.claim.name == model.trial] if model.trial else []
-        if model.pool.urgent_until(now) is not None:
-            # The search then considers the trial beside the requested nodes.
-            trial = []
-        if lane is not None and trial:
-            blocker = model.blocker_in(lane, model.trial)
         if lane is None or (blocker is not None and blocker.reason is Reason.DRAINING):
             return cause_of_busy_lanes(next(reversed(model.state.in_progress))), None
         if blocker is not None:
             model.wait_for(blocker)
             return causes.cause_of_blocker(blocker), None
         situation = model.situation(lane)
-        if trial:
-            situation.rotated_claim = model.trial
         model.queue.demote_first(situation)
         search = SimulatedSearch(situation, model.cluster, model.hazards, model.canaries)
-        selection, blocker = search.choose(trial or model.queue)
+        selection, blocker = search.choose(model.queue)
         skipped = self._follow_up(search)
         model.delays.last_skips.update(skipped)
         if selection.claim is None:

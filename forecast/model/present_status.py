@@ -14,7 +14,7 @@ from forecast.model.pool_status import PoolStatusReport
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.wording import counted, local
 from hooks.rotation.checks.start import CANDIDATE_CHECKS, candidate_blocker
-from hooks.rotation.context import Governed, View
+from hooks.rotation.context import View
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -53,7 +53,7 @@ def present_status_of(
     if obstacles and not step.needs_a_person and not is_being_repaired:
         step = obstacles[0].step
     # Neither waiting nor `rotate --now` replaces a faulty node that a start check refuses.
-    blocked = _blocked_trial(view, status)
+    blocked = _blocked_repair(view, status)
     if blocked is not None and step.action in {Action.WAIT, Action.REPLACE_NODES}:
         obstacles.insert(0, blocked)
         step = blocked.step
@@ -81,15 +81,12 @@ def _present_in(fleet: Fleet, view: View) -> Present:
     return present
 
 
-def _blocked_trial(view: View, status: PoolStatusReport) -> Obstacle | None:
-    halt = status.safety.halt
-    claim = None if halt is None else view.claim_named(halt.trial)
-    if claim is None or status.policy is None or status.rotations:
+def _blocked_repair(view: View, status: PoolStatusReport) -> Obstacle | None:
+    claim = view.claim_named(min(view.pool.broken_nodes, default=None))
+    if claim is None or view.governed is None or status.rotations:
         return None
-    trial = Governed(view.obs, status.policy)
-    trial.situation.rotated_claim = claim.name
-    mode = mode_for(status.policy, claim, view.now)
-    blocker = candidate_blocker(trial.candidate(view.reader, claim, mode), CANDIDATE_CHECKS)
+    mode = mode_for(view.governed.policy, claim, view.now)
+    blocker = candidate_blocker(view.governed.candidate(view.reader, claim, mode), CANDIDATE_CHECKS)
     if blocker is not None and blocker.skip is SkipReason.OPTED_OUT:
         blocker = replace(blocker, reason=Reason.OPTED_OUT)
     if blocker is None or not blocker.reason.traits.advice:

@@ -181,7 +181,7 @@ def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
         return
     # The full description of a halt also names the workloads and the images.
     # With `--now`, the nodes' own outcomes show whether the halt blocks them.
-    if (halt := halt_of(pool, policy)) is not None and pool.urgent_until(now) is None:
+    if (halt := halt_of(pool, policy)) is not None and pool.requested_until(now) is None:
         yield describe_halt(pool.name, halt)
     pauses = (
         *policy_held_by(policy, now, suspended=fleet.suspended),

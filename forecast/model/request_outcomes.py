@@ -108,7 +108,7 @@ def progress_of(
     left = outcomes_of(fleet, claims, lives, obs.now, Assumptions())
     is_stalled &= any(not each.blocker for each in left)
     newer = 0 if cutoff is None else len(obs.claims) - len(claims)
-    return RequestProgress(cutoff, left, started, newer, is_stalled, pool.urgent_until(obs.now))
+    return RequestProgress(cutoff, left, started, newer, is_stalled, pool.requested_until(obs.now))
 
 
 def _lacks_claims(fleet: Fleet, pool: Pool) -> bool:

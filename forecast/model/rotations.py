@@ -122,7 +122,8 @@ class Rotations:
         model = self._model
         model.events.count_towards_limit()
         model.queue.leave(node)
-        attempt = replace(attempt, trial=True) if node.claim.name == model.trial else attempt
+        if node.claim.name in model.pool.broken_nodes:
+            attempt = replace(attempt, repair=True)
         node.attempts.append(model.closing.record(node, attempt) if model.closing else attempt)
         model.state.begin_rotation(node, lane)
         if model.ahead is not None:
@@ -215,7 +216,7 @@ class Rotations:
         if (
             rotation is None
             or rotation.start <= model.obs.now
-            or rotation.trial
+            or rotation.repair
             or rotation.waits_from
         ):
             return now

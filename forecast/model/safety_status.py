@@ -12,6 +12,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.move_status import PoolWait, ReturnedNode, pool_wait_of, returned_nodes_of
 from forecast.model.simulated_node import Cause, SimulatedNode
 from forecast.model.verification import PendingVerification, pending_verifications
+from forecast.wording import all_named
 from hooks.rotation.checks.hazards import queued_for
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
@@ -59,6 +60,10 @@ class SafetyStatus:
     move_problem: str = ""
     """What the user must change so that the hook server may move Pods, or empty."""
     pool_wait: PoolWait | None = None
+    broken_nodes: Sequence[str] = ()
+    """The names of the NodeClaims that need a repair."""
+    repairs: str = ""
+    """Sentences about those nodes."""
 
 
 def safety_status_of(
@@ -75,6 +80,8 @@ def safety_status_of(
         tuple(returned_nodes_of(fleet, obs.pool, policy, obs.now)),
         obs.pool.move_problem if policy.move_first else "",
         pool_wait_of(obs.pool, policy, obs.now),
+        sorted(obs.pool.broken_nodes),
+        describe_repairs(obs.pool, obs.now),
     )
 
 
@@ -97,14 +104,17 @@ def describe_broken(broken: Broken) -> str:
     )
 
 
-def describe_trial(halt: FailedRotations) -> str:
-    """Return sentences about the one rotation that a halt allows, or "" if it allows none."""
-    when = "The trial starts in a maintenance window, or with `rotate --now`."
-    if halt.trial_is_harmless:
-        when = "The node runs no Ready workload Pod, so the trial needs no window."
-    return halt.trial and (
-        f"The failed NodeClaim {halt.trial} is Drifted, so noderotation rotates only this node, as a"
-        f" trial. {when} The halt ends if the node's Pods recover on the new node."
+def describe_repairs(pool: Pool, now: datetime) -> str:
+    """Return sentences about the nodes that need a repair, or "" if none does."""
+    broken = sorted(pool.broken_nodes)
+    if not broken:
+        return ""
+    when = "first in the next maintenance window, or with `rotate --now`"
+    if any(pool.is_urgent(name, now) for name in broken):
+        when = "without waiting for a maintenance window"
+    return (
+        f"Pods fail on {all_named('NodeClaim', broken)}, whose image or template has since been changed."
+        f" noderotation replaces broken nodes {when}."
     )
 
 

@@ -9,12 +9,13 @@ are assumed to be repaired within half a day.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from forecast.model.fleet import Fleet
 from forecast.model.simulated_node import SimulatedNode
+from hooks.rotation.checks.drift_soak import SoakStarts, read_soak_starts
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.health.recovery import has_recovered
@@ -65,6 +66,7 @@ class Evidence:
     """Why the Pods that earlier rotations moved allow no drain, or None if they do."""
     failures: tuple[FailingPod, ...] = ()
     """Those Pods, as far as they fail."""
+    soak_starts: SoakStarts = field(default_factory=dict)
 
     def with_nodes_ready_at(self, ready_at: datetime, now: datetime) -> Evidence:
         """Return the evidence, given that the NodePool's starting nodes will be Ready at ``ready_at``.
@@ -95,7 +97,8 @@ def read_evidence(fleet: Fleet, obs: Observation, policy: Policy) -> Evidence:
     pending = pending_verifications(fleet, obs, policy)
     blocker = blocker_of_any_drain(policy, fleet, obs.pool, obs.now)
     failures = tuple(failures_under(policy, fleet, obs.pool, obs.now))
-    return Evidence(revision, proven, pending, blocker, failures)
+    soak_starts = read_soak_starts(fleet, obs, policy)
+    return Evidence(revision, proven, pending, blocker, failures, soak_starts)
 
 
 def _pool_of_last_successor(pool: Pool, policy: Policy) -> str:

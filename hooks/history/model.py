@@ -91,7 +91,7 @@ class RotationRecord:
     times: Times
     policy: str = ""
     reason: str = ""
-    """Why the attempt started (Age, Drift, Requested, Ahead or Trial), or else why the node was deleted."""
+    """Why the attempt started (Age, Drift, Requested, Ahead, Repair or Trial), or else why it ended."""
     message: str = ""
     blocked_by: BlockedBy | None = None
     mode: str = ""

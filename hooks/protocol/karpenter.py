@@ -66,7 +66,7 @@ from hooks.rotation.model.records import (
     Watch,
 )
 from hooks.rotation.model.selectors import Requirement
-from hooks.rotation.model.urgent import UrgentRequest
+from hooks.rotation.model.urgent import Repairs, UrgentRequest
 
 _REGISTERED: Final = "Registered"
 _DRIFTED: Final = "Drifted"
@@ -273,6 +273,7 @@ def pool_from(shape: PoolShape) -> Pool:
         last_failure_at=parse_timestamp(annotations.get("last_failure_at")),
         due_before=parse_timestamp(annotations.get("due_before")),
         rotate_now=parse_record(UrgentRequest, annotations.get("rotate_now")),
+        repair=parse_record(Repairs, annotations.get("repair")),
         awaited=annotations.get("awaited"),
         renewed_before=annotations.get("renewed_before"),
         last_verified=valid_record(VerificationRecord, annotations.get("last_verified")),

@@ -55,6 +55,7 @@ class PoolAnnotations(TypedDict, total=False):
     last_failure_at: Annotated[str, Field(alias=names.LAST_FAILURE_AT)]
     due_before: Annotated[str, Field(alias=names.DUE_BEFORE)]
     rotate_now: Annotated[str, Field(alias=names.ROTATE_NOW)]
+    repair: Annotated[str, Field(alias=names.REPAIR)]
     awaited: Annotated[str, Field(alias=names.AWAITED)]
     renewed_before: Annotated[str, Field(alias=names.RENEWED_BEFORE)]
     last_verified: Annotated[str, Field(alias=names.LAST_VERIFIED)]

@@ -291,6 +291,7 @@ class DriftSpec(PolicyModel):
 
     soak: PositiveDuration | None = None
     deadline: PositiveDuration | None = None
+    repair_outside_windows: bool | None = Field(default=None, alias="repairOutsideWindows")
 
     @field_validator("deadline")
     @classmethod

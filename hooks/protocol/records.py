@@ -27,7 +27,7 @@ from hooks.rotation.model.records import (
     VerificationRecord,
     Watch,
 )
-from hooks.rotation.model.urgent import UrgentRequest
+from hooks.rotation.model.urgent import Repairs, UrgentRequest
 
 Record = TypeVar(
     "Record",
@@ -43,6 +43,7 @@ Record = TypeVar(
     MoveState,
     Returns,
     UrgentRequest,
+    Repairs,
 )
 
 STORED_YEARS: Final = range(1970, 9000)

@@ -31,7 +31,7 @@ from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.checks.successor_pools import choose_pools, open_pools
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
 from hooks.rotation.health.verdict import Terms
-from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW
 from hooks.rotation.model.images import PullRecord
@@ -68,6 +68,8 @@ class View:
         self.now = obs.now
         self.reader = reader
         self.loads = LoadReader(reader)
+        # The Nodes that this sync has examined for a repair, which the next syncs need not read again.
+        self.examined: dict[str, NodeCheckResult] = {}
         # This rotation's placeholder Pod, if there is one.
         self.pod = placeholder_of(obs)
         # The manifest that a step puts in its decision to keep the placeholder Pod.

@@ -48,6 +48,13 @@ def is_last_chance(rotation: GovernedRotation, started: datetime) -> bool:
     return _is_past_drift_deadline(rotation) or _is_about_to_expire(rotation, started)
 
 
+def is_last_chance_for_a_lock(rotation: GovernedRotation, started: datetime) -> bool:
+    """Return whether a Pod that keeps its replacement from becoming Ready may be stopped first."""
+    # A request has only this attempt. Unlike a deadline, it overrides no PodDisruptionBudget.
+    is_requested = rotation.pool.is_urgent(rotation.claim.name, rotation.now)
+    return is_requested or is_last_chance(rotation, started)
+
+
 def _is_past_drift_deadline(rotation: GovernedRotation) -> bool:
     return rotation.now >= drift_deadline(rotation.policy, rotation.claim)
 
@@ -89,7 +96,9 @@ class MovingRotation(GovernedRotation):
 
     def _may_stop_pods_first(self, workloads: Sequence[Progress]) -> bool:
         """Return whether the node cannot wait, and other workloads show that the new revision works."""
-        if self.safety.on_last_chance is OnLastChance.EXPIRE or not self.is_last_chance:
+        if self.safety.on_last_chance is OnLastChance.EXPIRE:
+            return False
+        if not is_last_chance_for_a_lock(self, self.move.started):
             return False
         is_proven = self.lane.to_verify is not None and not self.lane.to_verify.tests_revision
         return is_proven or has_scout_arrived(self.move, workloads)

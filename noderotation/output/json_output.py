@@ -295,6 +295,7 @@ def _safety_fields(status: PoolStatusReport) -> JsonObject:
             {"workload": each.workload.title, "nodeClaim": each.claim, "cause": each.cause or None}
             for each in safety.broken
         ],
+        "brokenNodeClaims": list(status.safety.broken_nodes),
         "driftLoop": loop and {"nodeClaim": loop.probe.looping, "message": loop.message},
     }
 
@@ -311,6 +312,6 @@ def _halt_fields(status: PoolStatusReport) -> JsonObject | None:
         "lastGoodImage": halt.move.old.image or None,
         "firstMissedDeadline": halt.deadline,
         "cause": halt.cause or None,
-        "trial": halt.trial or None,
+        "trial": next(iter(status.safety.broken_nodes), None),
         "message": describe_halt(status.pool, halt),
     }

@@ -71,9 +71,9 @@ def status_text(
     # The progress of a request already says what happens to its nodes.
     if unblocked(requested.values()) and drifted <= requested.keys():
         drift = [each for each in drift if each.budgets.problem]
-    # So do the lines about a trial, which replaces a Drifted node in spite of the halt.
-    on_trial = {each.pool for each in pools if each.safety.halt and each.safety.halt.trial}
-    drift = [each for each in drift if each.pool.name not in on_trial or each.budgets.problem]
+    # So do the lines about a repair, which replaces a Drifted node in spite of the halt.
+    repairing = {each.pool for each in pools if each.safety.halt and each.safety.repairs}
+    drift = [each for each in drift if each.pool.name not in repairing or each.budgets.problem]
     head = [line for text in summary for line in _wrap_text(text, "")] + _drift_lines(drift)
     opening = present_lines({each.pool: each.present for each in pools}, now, _screen())
     blocks = (opening, head, lines, list(_detail_lines(pools, now)))

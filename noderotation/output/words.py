@@ -15,7 +15,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.plan import Plan, PoolPlan
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
-from forecast.model.safety_status import SkippedNode, describe_broken, describe_trial
+from forecast.model.safety_status import SkippedNode, describe_broken
 from forecast.model.simulated_node import Assumptions, Attempt, Cause, SimulatedNode
 from forecast.model.verification import PendingVerification
 from forecast.wording import counted, local, roughly
@@ -175,8 +175,10 @@ def _why_it_stays(life: SimulatedNode) -> str:
 
 
 def _describe_rotation(life: SimulatedNode, rotation: Attempt, time_zone: tzinfo) -> str:
-    if rotation.trial:
-        return "rotated during the halt, as a trial of the changed image or template"
+    if rotation.repair:
+        return (
+            "rotated as a repair, because its Pods fail and its image or template has been changed"
+        )
     parts = [_TRIGGER_PHRASES[life.trigger], *_closing_phrase(rotation.closed, time_zone)]
     if life.deadline is not None and life.deadline > rotation.start:
         parts[0] += f" {roughly(life.deadline - rotation.start)} before its expiry"
@@ -469,8 +471,8 @@ def safety_lines(pool: PoolStatusReport, now: datetime) -> Iterator[str]:
         yield from map(describe_broken, pool.safety.broken)
     else:
         yield f"How the halt began: {describe_origin(halt)}"
-        if halt.trial:
-            yield describe_trial(halt)
+    if pool.safety.repairs:
+        yield pool.safety.repairs
     for verification in pool.safety.verifications:
         yield _describe_verification(verification, now)
     if pool.safety.drift_loop is not None:

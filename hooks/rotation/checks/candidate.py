@@ -15,7 +15,7 @@ from typing import Self
 from hooks.lazy import lazy
 from hooks.rotation.checks.canary import plan_verification
 from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_cannot_finish
-from hooks.rotation.checks.drift_soak import rollout_blocker
+from hooks.rotation.checks.drift_soak import last_overtaken_soak, rollout_blocker
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.successor_pools import choose_pools
@@ -41,7 +41,7 @@ from hooks.rotation.policy.schedule import Schedule
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_at_limit
 from hooks.rotation.policy.waits import Wait
-from hooks.rotation.policy.windows import DAY
+from hooks.rotation.policy.windows import DAY, open_occurrence
 from hooks.rotation.state.lanes import other_rotating_claims
 from hooks.rotation.state.workloads import (
     WorkloadReservation,
@@ -95,15 +95,23 @@ class PoolSituation:
         self.suspended = suspended
         self.still_drains = still_drains
         self._known_claims: Sequence[Claim] = ()
-        self.rotated_claim = self.lane.anchor
-        """The name of the NodeClaim that the lane rotates, or that it considers as the trial of a halt."""
 
     @property
     def is_urgent(self) -> bool:
-        """Whether ``rotate --now`` applies to the lane's NodeClaim or, in a free lane, to any NodeClaim."""
-        if self.rotated_claim:
-            return self.pool.is_urgent(self.rotated_claim, self.now)
+        """Whether the lane's NodeClaim or, in a free lane, any NodeClaim needs no maintenance window."""
+        if self.lane.anchor:
+            return self.pool.is_urgent(self.lane.anchor, self.now)
         return self.pool.urgent_until(self.now) is not None
+
+    @property
+    def is_repairing(self) -> bool:
+        """Whether the lane repairs a broken node or, if the lane is free, could begin to."""
+        broken = self.pool.broken_nodes
+        if self.lane.anchor or not broken:
+            return self.lane.anchor in broken
+        if open_occurrence(self.policy.windows, self.now) is not None:
+            return True
+        return any(self.pool.is_urgent(name, self.now) for name in broken)
 
     @lazy
     def timetable(self) -> Timetable:
@@ -157,6 +165,8 @@ class Situation(PoolSituation):
         self.obs = obs
         self._known_claims = obs.claims
         self.loads = loads
+        self.soak_starts: Mapping[str, datetime] = MappingProxyType({})
+        """From when the soak counts on each NodeClaim whose Pods have been read. Otherwise its age counts."""
         self._opted_out = opted_out
 
     def knowing(self, loads: Mapping[str, Queued]) -> Situation:
@@ -167,6 +177,16 @@ class Situation(PoolSituation):
         informed.timetable = self.timetable
         informed.backlog = self.backlog
         informed.contested = self.contested
+        informed.soak_starts = self.soak_starts
+        return informed
+
+    def with_soak_starts(self, soak_starts: Mapping[str, datetime]) -> Situation:
+        """Return the situation with what the Pods show about the soak."""
+        if not soak_starts:
+            return self
+        informed = Situation(self.obs, self.policy, self.still_drains, self._opted_out, self.loads)
+        informed.timetable = self.timetable
+        informed.soak_starts = soak_starts
         return informed
 
     @lazy
@@ -217,7 +237,12 @@ class Situation(PoolSituation):
     def soak_blocker(self) -> StartBlocker | None:
         """Why ``drift.soak`` lets no further node be rotated for its drift, or None."""
         soak = self.policy.drift_soak
-        return None if soak is None else rollout_blocker(self.obs, soak)
+        return None if soak is None else rollout_blocker(self.obs, soak, self.soak_starts)
+
+    @lazy
+    def last_overtaken_soak(self) -> datetime:
+        """When the last soak began that a newer image has overtaken after a healthy run, or ALWAYS."""
+        return last_overtaken_soak(self.obs, self.policy, self.soak_starts)
 
     @lazy
     def running(self) -> list[Running]:

@@ -37,13 +37,12 @@ from hooks.rotation.model.selectors import Selector
 from hooks.rotation.policy.last_chance import last_chances
 from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.halt import halt_of
-from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.successor.node_fit import term_matches_pod
 from hooks.rotation.successor.nodepool_limits import (
     has_no_room_for,
 )
 from hooks.rotation.successor.pod_constraints import daemon_runs_on
-from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
+from hooks.rotation.successor.pod_requests import PodSkipReason, is_disrupted, pod_skip_reason
 from hooks.rotation.successor.taints import first_untolerated_taint
 
 AT_LIMITS: Final = "the NodePool's spec.limits do not allow another node of this size"
@@ -59,7 +58,7 @@ def pool_obstacle(situation: Situation) -> str:
     pool = situation.pool
     if pool.deleting:
         return "the NodePool is being deleted"
-    # The lane of a halt's trial passes the check of the halt, which still applies to all other nodes.
+    # The lane of a repair passes the check of the halt, which still applies to all other nodes.
     if halt_of(pool, situation.policy) is not None:
         return f"no rotation can start in the NodePool ({Reason.HALTED})"
     blocker = start.pool_blocker(situation, _STOPPING_CHECKS)

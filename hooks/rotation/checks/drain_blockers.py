@@ -159,13 +159,17 @@ def is_kept_although_unready(
     """Return whether the Pod is not Ready, and its PodDisruptionBudget should still delay the drain."""
     if pod.ready or pod.deleting or not refusing_budgets(pod, budgets):
         return False
-    # The Pods on the faulty node of a halt or of a rollback can recover only by leaving that node.
+    return not is_being_repaired(reader, claim)
+
+
+def is_being_repaired(reader: Reader, claim: Claim) -> bool:
+    """Return whether the node's unready Pods can recover only by leaving it, as in a rollback."""
     for pool in reader.pools():
-        if pool.failures is not None and pool.failures.trial == claim.name:
-            return False
+        if claim.name in pool.broken_nodes:
+            return True
         if pool.urgent is not None and claim.name in pool.urgent.claims:
-            return False
-    return True
+            return True
+    return False
 
 
 def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str | None:

@@ -1,22 +1,36 @@
 """Limits a rollout to a tenth of the NodePool until the new revision has run for ``drift.soak``.
 
-The NodeClaims show how far the soak has got, so nothing is stored.
+The NodeClaims and their Pods show how far the soak has got, so nothing is stored.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple
+from types import MappingProxyType
+from typing import Final, NamedTuple, TypeAlias
 
+from hooks.rotation.health.node_soak import healthy_since
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import ALWAYS, add_clamped, format_timestamp
+from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped, format_timestamp
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import Revision
+from hooks.rotation.policy.due import active_exclusion
+from hooks.rotation.policy.schedule import drift_deadline
+from hooks.rotation.policy.windows import open_occurrence
 
+SoakStarts: TypeAlias = Mapping[str, datetime]
+"""Since when the Pods of each named NodeClaim have been healthy. Any other node counts from its creation."""
+
+_BY_AGE: Final[SoakStarts] = MappingProxyType({})
 _NODES_PER_SOAKING_NODE: Final = 10
+_MAX_NODES_TO_READ: Final = 4
+"""How many nodes of one revision are read in search of a healthy one."""
 
 
 class Soak(NamedTuple):
@@ -30,27 +44,86 @@ class Soak(NamedTuple):
     """Whether the NodePool has current nodes, and all their revisions have soaked."""
 
 
-def soak_of(obs: Observation, duration: timedelta) -> Soak:
-    """Return which nodes are soaking. A revision has soaked when one of its nodes is ``duration`` old."""
+def soak_of(obs: Observation, duration: timedelta, starts: SoakStarts = _BY_AGE) -> Soak:
+    """Return which nodes are soaking. A revision has soaked when a node has worked for ``duration``."""
     obs = obs.with_recorded_pools()
-    # A Drifted node can differ from a new node in what its revision does not show.
-    current = [c for c in obs.all_claims if c.ready and not c.drifted and not c.deleting]
+    current = _current_nodes(obs)
     closed = {node.name for node in obs.all_nodes if node.closed}
     ends: dict[Revision, datetime] = {}
     for claim in current:
         # A successor that was closed for its fault gets no load.
         if claim.node_name not in closed:
-            end = add_clamped(claim.created, duration)
+            end = add_clamped(starts.get(claim.name, claim.created), duration)
             ends[claim.revision] = min(end, ends.get(claim.revision, end))
     soaked = {revision for revision, end in ends.items() if end <= obs.now}
     soaking = [claim for claim in current if claim.revision not in soaked]
-    next_end = min((end for end in ends.values() if end > obs.now), default=None)
+    next_end = min((end for end in ends.values() if obs.now < end < NEVER), default=None)
     return Soak(soaking, next_end, is_over=bool(current) and not soaking)
 
 
-def rollout_blocker(obs: Observation, duration: timedelta) -> StartBlocker | None:
+def _current_nodes(obs: Observation) -> list[Claim]:
+    # A Drifted node can differ from a new node in what its revision does not show.
+    return [c for c in obs.all_claims if c.ready and not c.drifted and not c.deleting]
+
+
+def _overtaken_nodes(obs: Observation, policy: Policy, duration: timedelta) -> list[Claim]:
+    """Return the Drifted nodes that a window has added since an earlier drift, newest first."""
+    drifts = [claim.drifted_at for claim in obs.claims if claim.drifted_at is not None]
+    first_drift = min(drifts, default=NEVER)
+    closed = {node.name for node in obs.nodes if node.closed}
+    found = []
+    for claim in obs.claims:
+        if not claim.drifted or claim.deleting or claim.node_name in closed:
+            continue
+        if not first_drift <= claim.created <= add_clamped(obs.now, -duration):
+            continue
+        # A node that Karpenter has added by day, or during an exclusion, was no attempt to roll out.
+        is_in_window = open_occurrence(policy.windows, claim.created) is not None
+        if is_in_window and active_exclusion(policy, claim.created) is None:
+            found.append(claim)
+    return sorted(found, key=lambda claim: (claim.created, claim.name), reverse=True)
+
+
+def last_overtaken_soak(obs: Observation, policy: Policy, starts: SoakStarts) -> datetime:
+    """Return the creation time of the newest node that has soaked and is Drifted again, or ALWAYS."""
+    duration = policy.drift_soak
+    if duration is None or policy.drift_deadline is None:
+        return ALWAYS
+    for claim in _overtaken_nodes(obs, policy, duration):
+        if add_clamped(starts.get(claim.name, claim.created), duration) <= obs.now:
+            return claim.created
+    return ALWAYS
+
+
+def read_soak_starts(reader: Reader, obs: Observation, policy: Policy) -> SoakStarts:
+    """Return what the Pods show about the nodes that have soaked by their age. Only a few are read."""
+    duration = policy.drift_soak
+    drifted = [claim for claim in obs.claims if claim.drifted and not claim.deleting]
+    if duration is None or not policy.rotate_drifted or not drifted:
+        return _BY_AGE
+    soaked_since = add_clamped(obs.now, -duration)
+    groups: dict[Revision | None, list[Claim]] = {}
+    current = _current_nodes(obs.with_recorded_pools())
+    for claim in sorted(current, key=lambda claim: (claim.created, claim.name)):
+        if claim.created <= soaked_since:
+            groups.setdefault(claim.revision, []).append(claim)
+    if any(drift_deadline(policy, claim) <= obs.now for claim in drifted):
+        groups[None] = _overtaken_nodes(obs, policy, duration)
+    starts: dict[str, datetime] = {}
+    for claims in groups.values():
+        starts |= dict.fromkeys((claim.name for claim in claims), NEVER)
+        for claim in claims[:_MAX_NODES_TO_READ]:
+            starts[claim.name] = healthy_since(reader, claim, policy.safety, obs.now)
+            if starts[claim.name] <= soaked_since:
+                break
+    return starts
+
+
+def rollout_blocker(
+    obs: Observation, duration: timedelta, starts: SoakStarts = _BY_AGE
+) -> StartBlocker | None:
     """Return why the lane may not rotate a further node for its drift, or None if it may."""
-    soak = soak_of(obs, duration)
+    soak = soak_of(obs, duration, starts)
     # This is also true after a rollback, because the remaining old nodes are no longer Drifted.
     if soak.is_over:
         return None

@@ -6,7 +6,7 @@ the NodePool.
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -24,7 +24,7 @@ from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import VerificationRecord
-from hooks.rotation.model.verdicts import Cause, Sign
+from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import workload_key
 
@@ -34,19 +34,21 @@ _REST_OF_THE_WINDOW: Final = timedelta(hours=12)
 
 def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[FailingPod]:
     """Return the failing Pods for which the policy can postpone a drain."""
-    # During a halt, only the trial is rotated, and its purpose is to repair such Pods.
+    # During a halt, only broken nodes are rotated, in order to repair such Pods.
     if not policy.safety.enforce or halt_of(pool, policy) is not None:
         return []
     failures = find_failures(reader, pool, policy.safety, now)
-    if pool.urgent_until(now) is None:
+    if pool.urgent_until(now) is None and not pool.broken_nodes:
         return failures
     return [each for each in failures if not _is_rolled_back(reader, pool, each, now)]
 
 
 def _is_rolled_back(reader: Reader, pool: Pool, failure: FailingPod, now: datetime) -> bool:
-    """Return whether ``rotate --now`` replaces the failing Pod's node with a node of another revision."""
+    """Return whether a repair or ``rotate --now`` is taking the failing Pod's revision away."""
     claim = claim_of_node(reader, reader.node(failure.pod.node_name))
-    return claim is not None and claim.drifted and pool.is_urgent(claim.name, now)
+    if claim is None or not claim.drifted:
+        return False
+    return bool(pool.broken_nodes) or pool.is_urgent(claim.name, now)
 
 
 def blocker_of_any_drain(
@@ -110,27 +112,23 @@ def evidence_for_a_halt(
     pool: Pool,
     safety: Safety,
     now: datetime,
-    soaking: Container[str] = (),
 ) -> list[FailingPod]:
     """Return the failures that together show that the new nodes are faulty, or an empty list.
 
     They must come from ``failureThreshold`` rotations. The NodePool's returns add to the evidence.
-    ``soaking`` names the Nodes whose revision is in its ``drift.soak``.
     """
     # A rotation that is still in its lane gets its own verdict first.
     watched = {rotation.claim for rotation in pool.watch.rotations}
     counted = [each for each in failures if each.counts_at(now) and each.rotation.claim in watched]
     returned = witnesses_of(each for each in pool.returns.moves if each.revision is not None)
-    witnesses = against_the_revision([*returned, *(_witness_of(e, soaking) for e in counted)])
-    evidence = [each for each in counted if _witness_of(each, soaking) in witnesses]
+    witnesses = against_the_revision([*returned, *map(_witness_of, counted)])
+    evidence = [each for each in counted if _witness_of(each) in witnesses]
     rotations = {each.rotation.claim for each in evidence}
     return evidence if len(rotations) >= safety.failure_threshold else []
 
 
-def _witness_of(failure: FailingPod, soaking: Container[str] = ()) -> Witness:
+def _witness_of(failure: FailingPod) -> Witness:
     rotation = failure.rotation
-    # A soak may have only one node, so no second witness can be expected. But any node can be lost.
-    is_soaking = failure.pod.node_name in soaking and failure.verdict.sign is not Sign.LOST
     return Witness(
         workload_key(failure.pod),
         failure.pod.node_name,
@@ -138,7 +136,6 @@ def _witness_of(failure: FailingPod, soaking: Container[str] = ()) -> Witness:
         rotation.new_image,
         changes_revision=rotation.changes_revision,
         works_on_old_node=failure.works_on_old_node,
-        is_drained_canary=is_soaking and failure.works_on_old_node,
     )
 
 

@@ -21,6 +21,7 @@ from hooks.rotation.checks.budgets import (
     remark_on_owner,
 )
 from hooks.rotation.checks.drain_blockers import (
+    is_being_repaired,
     is_kept_although_unready,
     join_for_event,
     pods_to_drain,
@@ -39,6 +40,7 @@ from hooks.rotation.checks.lasting import (
     forced_by_karpenter,
     outlook_of_age,
     outlook_of_budgets,
+    outlook_of_job,
     outlook_of_protection,
     outlook_of_shortage,
 )
@@ -119,7 +121,12 @@ def find_hazards(
         budgets = [replace(b, allowed=1) if pods_that_close(b, hung) else b for b in budgets]
     found: list[Hazard] = []
     for pod in (pod for pod in pods if pod.surge_for is None):
-        found += _protection_hazards(pod, claim, now)
+        protections = list(_protection_hazards(pod, claim, now))
+        # A service that the node has broken has nothing left to protect.
+        if protections and (
+            pod.ready or pod.runs_to_completion or not is_being_repaired(reader, claim)
+        ):
+            found += protections
         try:
             found += _eviction_hazards(_Drain(reader, safety, claim, pods, moved), pod, budgets)
         except ReadTimeoutError:
@@ -137,10 +144,9 @@ def job_hazards(reader: Reader, policy: Policy, claim: Claim, now: datetime) -> 
     found = []
     for pod in awaited_pods(policy.jobs, pods, now):
         since = pod.started if isinstance(pod.started, datetime) else now
-        # Nothing protects the Pod, so the last chance overrides the wait.
-        found.append(
-            Hazard(Reason.JOB_RUNNING, describe_wait(pod.key, since, now), pod.key, LASTING, since)
-        )
+        detail = describe_wait(pod.key, since, now)
+        outlook = outlook_of_job(policy, claim, since, now)
+        found.append(Hazard(Reason.JOB_RUNNING, detail, pod.key, outlook, since))
     for pod in sorted((pod for pod in pods if pod.deleting), key=lambda pod: pod.key):
         if now < (cut_short_until(pod, claim) or now) and isinstance(pod.ends_by, datetime):
             why = (

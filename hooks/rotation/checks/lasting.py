@@ -18,10 +18,14 @@ from hooks.rotation.model.eviction import do_not_disrupt_blocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.parsed import ParsedTime
 from hooks.rotation.model.pods import Autoscaler, Budget, Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
 from hooks.rotation.model.records import Workload
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.policy.schedule import deadline, duration_or_none
+from hooks.rotation.policy.calendar import calendar_of
+from hooks.rotation.policy.schedule import deadline, drift_deadline, duration_or_none
+from hooks.rotation.policy.timetable import last_start
+from hooks.rotation.policy.windows import window_figures
 
 LASTING_AGE: Final = timedelta(days=7)
 """The age from which any blocker is lasting. A week covers nights and weekends."""
@@ -61,6 +65,20 @@ def outlook_of_protection(pod: Pod, claim: Claim) -> Outlook:
         return LASTING
     doubt = "the protection ends before Karpenter would delete the Pod"
     return Outlook(NEVER, doubt)
+
+
+def outlook_of_job(policy: Policy, claim: Claim, started: datetime, now: datetime) -> Outlook:
+    """Return the outlook of a Pod that runs to completion, and that nothing protects."""
+    if drift_deadline(policy, claim) == NEVER or window_figures(policy.windows, now).continuous:
+        return LASTING
+    # The drift deadline can pass during an exclusion or a halt. The Pod still gets one window to finish in.
+    began = max(started, claim.drifted_at or ALWAYS)
+    earlier = calendar_of(policy, began)
+    lasting_from = earlier.window_over(earlier.first_open(began))
+    if deadline(claim) is not None:
+        last_window, _ = calendar_of(policy, now).last_window(last_start(policy, claim))
+        lasting_from = min(lasting_from, last_window)
+    return Outlook(lasting_from, "the Pod may finish")
 
 
 def forced_by_karpenter(claim: Claim) -> datetime:

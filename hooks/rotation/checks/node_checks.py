@@ -16,7 +16,7 @@ from hooks.rotation.checks.jobs import describe_endless_wait
 from hooks.rotation.health.drift import drifted_early
 from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, NEVER
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
 from hooks.rotation.model.parsed import Malformed
@@ -68,14 +68,16 @@ def new_revision_has_soaked(situation: Situation, claim: Claim) -> StartBlocker 
     blocker = situation.soak_blocker if claim.drifted else None
     if blocker is None or situation.pool.is_urgent(claim.name, situation.now):
         return None
-    # The trial of a halt replaces a node that is broken already.
-    if situation.pool.failures is not None and situation.pool.failures.trial == claim.name:
+    # The node is broken already.
+    if claim.name in situation.pool.broken_nodes:
         return None
-    # The soak must not make a node expire, or miss its drift deadline.
+    # The soak must not make a node expire.
     if situation.policy.rotate_ahead and situation.is_due_early(claim):
         return None
-    due = situation.timetable.due_at(claim, situation.now)
-    limit = min(due, drift_deadline(situation.policy, claim))
+    limit = situation.timetable.due_at(claim, situation.now)
+    # The drift deadline ends a soak that new images keep restarting. It excuses no untested image.
+    if (claim.drifted_at or NEVER) <= situation.last_overtaken_soak:
+        limit = min(limit, drift_deadline(situation.policy, claim))
     if limit <= situation.now:
         return None
     if blocker.until is not None and limit < blocker.until:

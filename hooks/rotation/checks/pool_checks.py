@@ -72,28 +72,47 @@ def records_are_valid(situation: PoolSituation) -> StartBlocker | None:
 
 
 def not_halted(situation: PoolSituation) -> StartBlocker | None:
-    """Return a blocker while the NodePool is halted, unless the lane rotates the halt's trial."""
+    """Return a blocker while the NodePool is halted, unless faulty nodes are to be replaced."""
     # `halt_spares_node` then decides for each node.
-    return None if situation.is_urgent else _halt_blocker(situation, situation.rotated_claim)
+    if situation.is_urgent or situation.is_repairing:
+        return None
+    return _halt_blocker(situation)
 
 
 def halt_spares_node(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
-    """Return the halt's blocker during ``rotate --now``, except for a requested node that is faulty."""
-    request = situation.pool.urgent
-    halt = halt_of(situation.pool, situation.policy)
-    if request is None or halt is None or not situation.is_urgent:
+    """Return the halt's blocker, except for a broken node, and a faulty one that ``rotate --now`` names."""
+    pool = situation.pool
+    halt = halt_of(pool, situation.policy)
+    if halt is None or not (situation.is_urgent or situation.is_repairing):
         return None
+    if claim.name in pool.broken_nodes:
+        return None
+    request = pool.request_for(claim.name, situation.now)
     # If one of the request's own rotations has failed, the pinned image is no repair.
-    is_rollback = claim.name in request.claims and halt.move.claim not in request.claims
+    is_rollback = request is not None and halt.move.claim not in request.claims
     if is_rollback and may_replace_during_halt(halt, claim):
         return None
-    return _halt_blocker(situation, claim.name)
+    return _halt_blocker(situation)
 
 
-def _halt_blocker(situation: PoolSituation, claim: str | None) -> StartBlocker | None:
+def node_has_no_need_to_wait(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
+    """Return the blocker that a request or a repair has lifted for other nodes, but not for this one."""
+    if not situation.is_urgent and not situation.is_repairing:
+        return None
+    if blocker := halt_spares_node(situation, claim):
+        return blocker
+    is_urgent = situation.pool.is_urgent(claim.name, situation.now)
+    if not is_urgent and (blocker := _window_blocker(situation)):
+        return blocker
+    if situation.is_repairing and claim.name not in situation.pool.broken_nodes:
+        return _cooldown_blocker(situation)
+    return None
+
+
+def _halt_blocker(situation: PoolSituation) -> StartBlocker | None:
     pool = situation.pool.name
     failures = halt_of(situation.pool, situation.policy)
-    if failures is None or (failures.trial and claim == failures.trial):
+    if failures is None:
         return None
     why = f"the NodePool was halted after an earlier rotation (see `noderotation status {pool}`)"
     detail = describe_halt(pool, failures)
@@ -123,25 +142,14 @@ def not_on_hold(situation: PoolSituation) -> StartBlocker | None:
 
 def window_is_open(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker if none of the policy's maintenance windows is open, else None."""
-    # `window_is_open_for_node` then decides for each node.
+    # `node_has_no_need_to_wait` then decides for each node.
     return None if situation.is_urgent else _window_blocker(situation)
-
-
-def window_is_open_for_node(situation: PoolSituation, claim: Claim) -> StartBlocker | None:
-    """Return a blocker outside the windows for a node that the open ``rotate --now`` leaves out."""
-    if not situation.is_urgent or situation.pool.is_urgent(claim.name, situation.now):
-        return None
-    return _window_blocker(situation)
 
 
 def _window_blocker(situation: PoolSituation) -> StartBlocker | None:
     windows = situation.policy.windows
     now = situation.now
     if open_occurrence(windows, now) is not None:
-        return None
-    # A window limits when working Pods are disturbed. Such a trial only repairs Pods that are down.
-    halt = halt_of(situation.pool, situation.policy)
-    if halt is not None and halt.trial_is_harmless and situation.rotated_claim == halt.trial:
         return None
     return StartBlocker(Reason.OUTSIDE_WINDOW, next_opening(windows, now))
 
@@ -183,6 +191,11 @@ def still_draining(claims: tuple[Claim, ...], tracked: Container[str] = ()) -> s
 
 def cooldown_is_over(situation: PoolSituation) -> StartBlocker | None:
     """Return a blocker until ``cooldownAfter`` has passed since the last successful rotation, else None."""
+    # The cooldown lets moved Pods settle, but broken Pods cannot wait for that.
+    return None if situation.is_repairing else _cooldown_blocker(situation)
+
+
+def _cooldown_blocker(situation: PoolSituation) -> StartBlocker | None:
     # Each lane (one of the NodePool's concurrent rotations) counts from its own last successful rotation.
     last = situation.lane.last_rotation_at
     pause = situation.policy.cooldown_after

@@ -44,11 +44,11 @@ from hooks.rotation.checks.node_checks import (
 from hooks.rotation.checks.pool_checks import (
     cooldown_is_over,
     failure_pause_is_over,
-    halt_spares_node,
     last_rotation_is_verified,
     no_canary_is_running,
     no_fatal_finding,
     no_untracked_drain,
+    node_has_no_need_to_wait,
     not_a_dry_run,
     not_excluded,
     not_frozen,
@@ -59,7 +59,6 @@ from hooks.rotation.checks.pool_checks import (
     records_are_valid,
     server_not_suspended,
     window_is_open,
-    window_is_open_for_node,
 )
 from hooks.rotation.checks.retries import (
     node_may_be_tried_again,
@@ -158,8 +157,7 @@ START_CHECKS: Final[tuple[StartCheck, ...]] = (
     ClaimCheck(claim_is_idle),
     ClaimCheck(claim_is_ready),
     ClaimCheck(claim_is_due),
-    ClaimCheck(halt_spares_node),
-    ClaimCheck(window_is_open_for_node),
+    ClaimCheck(node_has_no_need_to_wait),
     ClaimCheck(node_may_be_tried_again),
     ClaimCheck(new_revision_has_soaked),
     ClaimCheck(move_is_permitted),

@@ -149,7 +149,7 @@ def _is_in_doubt(other: Pool, own: Pool) -> bool:
 
 def _is_turn_of_own_pool(own: Pool, claim: Claim) -> bool:
     # Only a node of the halted NodePool can show that the fault is repaired.
-    if own.failures is not None and own.failures.trial == claim.name:
+    if own.failures is not None and claim.name in own.broken_nodes:
         return True
     # Karpenter would make the same choice again, even if that NodePool's nodes never become usable.
     return claim.failed_attempts % 2 == 1

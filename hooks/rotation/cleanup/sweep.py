@@ -26,6 +26,7 @@ POOL_KEYS: Final = (
     names.LAST_FAILURE_AT,
     names.DUE_BEFORE,
     names.ROTATE_NOW,
+    names.REPAIR,
     names.RENEWED_BEFORE,
     names.AWAITED,
     names.LAST_VERIFIED,

@@ -19,6 +19,11 @@ def drifted_early(claim: Claim) -> bool:
     return claim.drifted_at is not None and claim.drifted_at - claim.created <= EARLY_DRIFT
 
 
+def is_newer_than_drift(claim: Claim, drifted: Claim) -> bool:
+    """Return whether ``claim`` already has an image or template that the node ``drifted`` still awaits."""
+    return drifted.drifted_at is not None and claim.created > drifted.drifted_at
+
+
 def is_outdated(obs: Observation, claim: Claim, record: VerificationRecord | None = None) -> bool:
     """Return whether a change has made the node Drifted. In a drift loop, every node is Drifted without one.
 

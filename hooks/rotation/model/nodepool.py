@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks import names
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.moves import NO_RETURNS, Return, Returns
@@ -28,7 +28,7 @@ from hooks.rotation.model.records import (
     Watch,
 )
 from hooks.rotation.model.selectors import Requirement
-from hooks.rotation.model.urgent import OVERTIME, UrgentRequest
+from hooks.rotation.model.urgent import OVERTIME, Repairs, UrgentRequest
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +48,7 @@ class Pool:
     last_failure_at: ParsedTime = None
     due_before: ParsedTime = None
     rotate_now: UrgentRequest | Malformed | None = None
+    repair: Repairs | Malformed | None = None
     awaited: str | None = None
     renewed_before: str | None = None
     last_verified: VerificationRecord | None = None
@@ -143,19 +144,46 @@ class Pool:
         """The request of ``rotate --now``, or None if there is none or it is invalid. It may have expired."""
         return self.rotate_now if isinstance(self.rotate_now, UrgentRequest) else None
 
+    @property
+    def repairs(self) -> Repairs | None:
+        """The hook server's own request, or None if there is none or it is invalid. It may have expired."""
+        return self.repair if isinstance(self.repair, Repairs) else None
+
+    @property
+    def requests(self) -> tuple[UrgentRequest, ...]:
+        """The requests that can open a window: that of ``rotate --now``, and that for repairs."""
+        return tuple(each for each in (self.urgent, self.repairs) if each is not None)
+
+    @property
+    def broken_nodes(self) -> frozenset[str]:
+        """The names of the NodeClaims that need a repair."""
+        broken = frozenset[str]() if self.repairs is None else self.repairs.broken
+        if self.failures is not None and self.failures.trial:
+            return broken | {self.failures.trial}
+        return broken
+
     def urgent_until(self, now: datetime) -> datetime | None:
-        """Return when the request of ``rotate --now`` ends, or None if no request is open."""
-        request = self.urgent
-        return request.until if request is not None and request.is_open(now) else None
+        """Return when the last open request ends, or None if no node may be rotated outside the windows."""
+        ends = (each.until for each in self.requests if each.claims and each.is_open(now))
+        return max(ends, default=None)
+
+    def request_for(self, claim: str, now: datetime) -> UrgentRequest | None:
+        """Return the request that lets the named NodeClaim's rotation start or continue now, if any."""
+        for request in self.requests:
+            if claim in request.claims:
+                overtime = OVERTIME if self.lane_of(claim).anchor == claim else ZERO
+                if request.is_open(now, overtime):
+                    return request
+        return None
 
     def is_urgent(self, claim: str, now: datetime) -> bool:
-        """Return whether ``rotate --now`` lets the named NodeClaim's rotation start, or continue."""
+        """Return whether the named NodeClaim's rotation needs no maintenance window now."""
+        return self.request_for(claim, now) is not None
+
+    def requested_until(self, now: datetime) -> datetime | None:
+        """Return when the request of ``rotate --now`` ends, or None if none is open."""
         request = self.urgent
-        if request is None or claim not in request.claims:
-            return False
-        if self.lane_of(claim).anchor == claim:
-            return request.is_open(now, OVERTIME)
-        return request.is_open(now)
+        return request.until if request is not None and request.is_open(now) else None
 
     def is_frozen(self, now: datetime) -> bool:
         """Return whether the ``freeze`` annotation pauses rotations at ``now``."""

@@ -131,6 +131,7 @@ class Policy:
     rotate_drifted: bool = False
     drift_soak: timedelta | None = None
     drift_deadline: timedelta | None = None
+    repairs_outside_windows: bool = False
     rotate_ahead: bool = False
     safety: Safety = Safety()
     pre_pull: PrePull | None = None

@@ -1,4 +1,7 @@
-"""Defines the request of ``noderotation rotate --now``, which is stored as JSON on the NodePool."""
+"""Defines the requests that open a window for a few nodes: ``noderotation rotate --now``, and repairs.
+
+Each is stored as JSON in an annotation of the NodePool.
+"""
 
 from __future__ import annotations
 
@@ -9,13 +12,15 @@ from typing import Final
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW, ZERO
 
 MAX_DURATION: Final = timedelta(hours=24)
+REPAIR_TIME: Final = timedelta(hours=12)
+"""How long after a failure a change counts as the answer to it, and how long a repair's window lasts."""
 OVERTIME: Final = timedelta(hours=1)
 """How long after the end of its maintenance window, or of its request, a move still evicts Pods."""
 
 
 @dataclass(frozen=True, slots=True)
 class UrgentRequest:
-    """A maintenance window that a user has opened once, for a few NodeClaims."""
+    """A maintenance window that is opened once, for a few NodeClaims."""
 
     since: datetime
     until: datetime
@@ -28,3 +33,11 @@ class UrgentRequest:
     def is_open(self, now: datetime, overtime: timedelta = ZERO) -> bool:
         """Return whether the request applies now. A rotation in progress has an ``overtime``."""
         return self.is_plausible(now) and now < self.until + overtime
+
+
+@dataclass(frozen=True, slots=True)
+class Repairs(UrgentRequest):
+    """The request that the hook server writes itself. Its ``claims`` are a part of the ``broken`` ones."""
+
+    broken: frozenset[str]
+    """The Drifted NodeClaims whose Pods their image or template has broken. They go first in any window."""

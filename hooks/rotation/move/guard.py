@@ -39,11 +39,11 @@ def changes_a_move(obs: Observation, decision: Decision) -> bool:
 def is_request_current(
     obs: Observation, pool: Pool | None, policies: tuple[Policy | InvalidPolicy, ...]
 ) -> bool:
-    """Return whether the request shows the lane, ``rotate-now`` and the policy as the API server has them.
+    """Return whether the request shows the lane, the urgent nodes and the policy as the API server has them.
 
     They say how long the Pods soak and when a Pod is late, which the other guards take on trust.
     """
-    if pool is None or pool.rotate_now != obs.pool.rotate_now:
+    if pool is None or (pool.rotate_now, pool.repair) != (obs.pool.rotate_now, obs.pool.repair):
         return False
     lane = pool.lane(obs.lane_number)
     # An abort that the request does not show yet must not delay a return. It blocks any other eviction.

@@ -43,10 +43,10 @@ def has_drift_loop(pool: Pool) -> bool:
 
 
 def is_requested(pool: Pool, claim: Claim) -> bool:
-    """Return whether a user has requested the rotation of this NodeClaim, or a halt needs it as a trial."""
+    """Return whether a user has requested the rotation of this NodeClaim, or the node needs a repair."""
     cutoff = pool.due_before
     requested = claim.due_requested or (isinstance(cutoff, datetime) and claim.created < cutoff)
-    return requested or (pool.failures is not None and pool.failures.trial == claim.name)
+    return requested or claim.name in pool.broken_nodes
 
 
 def order_key(claim: Claim) -> OrderKey:

@@ -61,12 +61,12 @@ class Timetable:
         return calendar_of(self.policy, self._today, self.schedule.stretch)
 
     def _window_over(self, at: datetime) -> datetime:
-        """Return when the window of ``at`` ends. ``rotate --now`` is one, so no return is repeated in it."""
+        """Return when the window of ``at`` ends. A request is one, so no return is repeated in it."""
         end = self.calendar.window_over(at)
-        request = self.pool.urgent
-        if request is None or not request.is_plausible(self._today) or self.schedule.continuous:
-            return end
-        return max(end, request.until) if at >= request.since else end
+        for request in () if self.schedule.continuous else self.pool.requests:
+            if request.is_plausible(self._today) and at >= request.since:
+                end = max(end, request.until)
+        return end
 
     def new_node(self, created: datetime) -> Claim:
         """Return a NodeClaim without a name, as the NodePool would create it at the given time."""

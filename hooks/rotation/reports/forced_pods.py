@@ -24,7 +24,7 @@ from hooks.rotation.model.writes import EmitEvent, Notice
 from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.reports.events import event_about, event_name
 from hooks.rotation.state.annotations import Changes
-from hooks.rotation.state.workloads import is_disrupted
+from hooks.rotation.successor.pod_requests import is_disrupted
 
 _USUAL_GRACE: Final = timedelta(seconds=30)
 """The default of a Pod's ``terminationGracePeriodSeconds``."""

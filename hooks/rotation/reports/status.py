@@ -186,7 +186,7 @@ def _pool_status(
         rotations=rotations if len(rotations) > 1 else (),
         verifying=len(pending_verifications(pool)),
         returned_nodes=len(pool.returns.latest_of_each_node),
-        rotate_now_until=pool.urgent_until(now),
+        rotate_now_until=pool.requested_until(now),
         canary=canary[:_MAX_NAME_LENGTH] if canary else None,
         last_rotation_at=max(
             (end for end in rotation_ends if isinstance(end, datetime)), default=None

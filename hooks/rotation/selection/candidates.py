@@ -86,6 +86,10 @@ def queue_key(situation: Situation, claim: Claim) -> QueueKey:
     urgent_by = situation.ahead.urgency.get(claim.name, NEVER if order[0] else order[1])
     if priority is not Priority.EXPIRING:
         urgent_by = min(urgent_by, overdue_from(policy, claim))
+    # Frequent images must not starve the nodes that have been Drifted the longest. Karpenter marks the nodes
+    # of one image within minutes, so those keep their order.
+    if priority is Priority.DRIFTED and claim.drifted_at is not None:
+        urgent_by = claim.drifted_at.replace(minute=0, second=0, microsecond=0)
     # The failing Pods wait for the corrected image. As the youngest node, theirs would get it last.
     if priority is Priority.DRIFTED and situation.pool.watch.has_failed_on(claim.node_name):
         urgent_by = ALWAYS

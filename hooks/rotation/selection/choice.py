@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.retries import has_failed_before
 from hooks.rotation.health.controllers import belongs_to, ready_pods_to_move
+from hooks.rotation.health.drift import is_newer_than_drift
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import ReadError
@@ -84,10 +85,10 @@ def _safer_canary(
     candidate_of: Callable[[Claim], Candidate],
 ) -> Selection | None:
     """Return one of the next few nodes if ``first`` would be a canary, and that node has less at stake."""
-    lowest = _stakes_of(first)
+    situation = first.situation
+    lowest = None if first.claim.name in situation.pool.broken_nodes else _stakes_of(first)
     if lowest is None:
         return None
-    situation = first.situation
     tried = {first.claim.name}
     first_is_retry = has_failed_before(first)
 
@@ -95,8 +96,11 @@ def _safer_canary(
         return situation.timetable.is_in_last_window(claim, situation.now)
 
     def should_skip(claim: Claim) -> bool:
+        # With frequent images, the node with the least at stake would be rotated in every window.
+        if claim.name in tried or is_newer_than_drift(claim, first.claim):
+            return True
         # A node that can wait must not use up the last window of the first node.
-        return claim.name in tried or (is_in_last_window(first.claim) > is_in_last_window(claim))
+        return is_in_last_window(first.claim) > is_in_last_window(claim)
 
     safest = None
     # The first node can be rotated, whatever cannot be read about the others.

@@ -13,6 +13,7 @@ from itertools import accumulate, islice
 from typing import Final
 
 from hooks.rotation.checks.candidate import Candidate, Situation
+from hooks.rotation.health.drift import is_newer_than_drift
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodes import Claim
@@ -66,6 +67,8 @@ def unhurried_claims(situation: Situation, queue: Iterable[Claim]) -> list[Claim
         and priority_of(situation, claim) is Priority.DRIFTED
         and is_eligible(situation, claim)
     ]
+    # The nodes that have been Drifted the longest stay ahead of the others.
+    drifted = [claim for claim in drifted if not is_newer_than_drift(claim, drifted[0])]
     return drifted if len(drifted) > 1 and _fit_before_due(situation, len(queued), drifted) else []
 
 

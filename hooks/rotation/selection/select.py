@@ -16,6 +16,7 @@ from typing_extensions import override
 
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Candidate, Reservations, Situation
+from hooks.rotation.checks.drift_soak import read_soak_starts
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY
 from hooks.rotation.model.nodes import Claim
@@ -36,6 +37,9 @@ def select(situation: Situation, reader: Reader, loads: LoadReader, ignore: Igno
     """Select the most urgent NodeClaim that may be rotated now, and record why others were skipped."""
     now = situation.now
     situation = without_opted_out_nodes(loads.inform(situation), reader, now)
+    situation = situation.with_soak_starts(
+        read_soak_starts(reader, situation.obs, situation.policy)
+    )
     queue, census, next_change, waiting = rotation_queue(situation)
     unhurried = unhurried_claims(situation, queue)
     known = loads.loads(situation, unhurried)

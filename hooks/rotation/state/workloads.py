@@ -31,7 +31,7 @@ from hooks.rotation.model.verification import Recovering, phase_of
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import deadline
 from hooks.rotation.state.records import blocks_lane
-from hooks.rotation.successor.pod_requests import PodSkipReason, pod_skip_reason
+from hooks.rotation.successor.pod_requests import is_disrupted
 
 _HASH_LENGTH: Final = 8
 """The number of hex digits in a workload's hash. A collision only makes one rotation wait for another."""
@@ -102,11 +102,6 @@ def _group(pod: Pod, labels: tuple[tuple[str, str], ...]) -> str:
 
 def _short_hash(name: str) -> str:
     return sha256(name.encode()).hexdigest()[:_HASH_LENGTH]
-
-
-def is_disrupted(pod: Pod) -> bool:
-    """Return whether a drain disrupts the Pod, which is not true of DaemonSet Pods and finished Pods."""
-    return pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}
 
 
 def _controller(pod: Pod) -> str:

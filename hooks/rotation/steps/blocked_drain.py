@@ -31,7 +31,8 @@ from hooks.rotation.selection.candidates import is_pressed_for_time
 from hooks.rotation.state.lanes import may_wait_from
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import is_disrupted, workloads_on
+from hooks.rotation.state.workloads import workloads_on
+from hooks.rotation.successor.pod_requests import is_disrupted
 
 
 def review_drain(rotation: Rotation, since: datetime) -> Upkeep:

@@ -31,7 +31,7 @@ from hooks.rotation.move import pace
 from hooks.rotation.move.plan import plan_workloads
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.wording import describe_wait
-from hooks.rotation.move_context import MovingRotation, is_last_chance
+from hooks.rotation.move_context import MovingRotation, is_last_chance_for_a_lock
 from hooks.rotation.reports.events import attempt_event, with_period
 from hooks.rotation.reports.move_events import move_started_event, stops_first_event
 from hooks.rotation.state.records import to_annotation
@@ -74,7 +74,7 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         now,
         new_image=new_image,
         can_retry=can_retry,
-        is_last_chance=is_last_chance(rotation, now),
+        is_last_chance=is_last_chance_for_a_lock(rotation, now),
     )
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)

@@ -5,17 +5,25 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
+from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.candidate import Candidate
 from hooks.rotation.checks.failover import primaries_on
 from hooks.rotation.checks.replacements import replacement_blocker
 from hooks.rotation.checks.simultaneous_starts import turn_blocker
-from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker, start_blocker
+from hooks.rotation.checks.start import CAPACITY_CHECKS, candidate_blocker
 from hooks.rotation.context import Governed, GovernedRotation, View
-from hooks.rotation.model.blockers import StartBlocker
+from hooks.rotation.model.blockers import StartBlocker, polled
 from hooks.rotation.model.codes import Code, Finding
-from hooks.rotation.model.decision import Decision, LogLine, LogValue, Step, delay_until_next_sync
+from hooks.rotation.model.decision import (
+    SHORT_RESYNC_DELAY,
+    Decision,
+    LogLine,
+    LogValue,
+    Step,
+    delay_until_next_sync,
+)
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodes import Claim, ClaimState
@@ -37,14 +45,15 @@ from hooks.rotation.state.annotations import (
     record_rotation_start,
     reserve_workloads,
 )
-from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.records import to_annotation
 from hooks.rotation.state.workloads import WorkloadReservation
 from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
-from hooks.rotation.upkeep.drift import record_drift_start
-from hooks.rotation.upkeep.halt import runs_no_ready_workload
+from hooks.rotation.upkeep.drift import begin_drift_probe
+from hooks.rotation.upkeep.repair import repair_changes
+
+_REPAIRS_FIRST: Final = "The rotation starts in a moment, unless a broken node has to go first"
 
 
 def begin(view: View) -> Decision:
@@ -60,7 +69,7 @@ def begin(view: View) -> Decision:
         return _idle(view, no_policy, Selection())
     pool_blocker = governed.pool_blocker
     if pool_blocker is not None and pool_blocker.reason is not Reason.DRY_RUN:
-        return _start_trial(view, governed) or _idle(view, pool_blocker, Selection())
+        return _idle(view, pool_blocker, Selection())
     selection, capacity_blocker = choose(
         partial(select, governed.situation, view.reader, view.loads),
         partial(_capacity_blocker, view, governed),
@@ -79,27 +88,6 @@ def begin(view: View) -> Decision:
     return _start(view, governed.candidate(view.reader, claim, mode), selection)
 
 
-def _start_trial(view: View, governed: Governed) -> Decision | None:
-    """Start the one rotation that a halt allows, if the halt names a trial that passes all other checks."""
-    halt = halt_of(view.pool, governed.policy)
-    claim = None if halt is None else view.claim_named(halt.trial)
-    if halt is None or claim is None:
-        return None
-    # A Pod may have become Ready since the record was written. This sync then corrects the record.
-    if halt.trial_is_harmless and not runs_no_ready_workload(view, claim):
-        return None
-    trial = Governed(view.obs, governed.policy)
-    trial.situation.rotated_claim = claim.name
-    candidate = trial.candidate(view.reader, claim, mode_for(governed.policy, claim, view.now))
-    blocker = start_blocker(candidate)
-    if blocker is None:
-        return _start(view, candidate, Selection(claim, candidate.workloads))
-    # A blocker of the whole NodePool, such as a closed window, is not reported on the NodeClaim.
-    blocked = ((claim, blocker),) if trial.pool_blocker is None else ()
-    skipped = Selection(blocked=blocked, next_change=blocker.until)
-    return _idle(view, governed.pool_blocker or blocker, skipped)
-
-
 def _capacity_blocker(view: View, governed: Governed, claim: Claim) -> StartBlocker | None:
     """Return why no new node can be provisioned to replace ``claim``, or None if nothing prevents it."""
     return candidate_blocker(_candidate(view, governed, claim), CAPACITY_CHECKS)
@@ -113,6 +101,10 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     """Return the changes that start a rotation, unless another node must get its chance first."""
     claim = candidate.claim
     mode = candidate.mode
+    # A broken node must go first, and a node whose Pods have recovered must not go at all.
+    if changes := repair_changes(view, claim.name):
+        blocker = polled(Reason.OTHER_SURGES_FIRST, view.now + SHORT_RESYNC_DELAY, _REPAIRS_FIRST)
+        return replace(_idle(view, blocker, selection), annotations=changes)
     if turn := fresh_drift_blocker(candidate) or turn_blocker(
         view.obs, view.reader, selection.workloads
     ):
@@ -141,7 +133,10 @@ def _record_circumstances(view: View, candidate: Candidate, selection: Selection
     """Return the annotations that record what the rotation moves, why it starts, and what node it needs."""
     early = starts_early(candidate, selection.ahead)
     for_drift = candidate.only_drifted and not early
-    changes = record_drift_start(view, candidate.claim) if for_drift else {}
+    changes: Changes = {names.FOR_DRIFT: candidate.claim.name} if for_drift else {}
+    # Repairs could loop just as well, and would do so by day.
+    if for_drift or candidate.claim.name in view.pool.broken_nodes:
+        changes |= begin_drift_probe(view, candidate.claim)
     changes |= record_nodes_at_risk(selection.ahead) if early else {}
     changes |= record_shortages(candidate)
     if candidate.to_verify is not None:

@@ -139,6 +139,11 @@ def reschedulable_pods(pods: Iterable[Pod]) -> tuple[Pod, ...]:
     return tuple(pod for pod in pods if pod_skip_reason(pod) is None)
 
 
+def is_disrupted(pod: Pod) -> bool:
+    """Return whether a drain disrupts the Pod, which is not true of DaemonSet Pods and finished Pods."""
+    return pod_skip_reason(pod) in {None, PodSkipReason.NODE_PINNED}
+
+
 def daemon_overhead(pods: Iterable[Pod], expected: Iterable[Pod] = ()) -> Resources:
     """Return the total requests of the DaemonSet Pods that a new node will run."""
     return sum_resources(daemon_requests(pods, expected))

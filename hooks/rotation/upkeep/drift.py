@@ -1,7 +1,7 @@
 """Stops drift loops, in which every new node is Drifted from its creation and is rotated again at once.
 
 The first rotation of a node that drifted early is a probe, which is recorded in the NodePool's
-``drift-probe`` annotation. If a node that is created during the probe drifts early too, drift no longer
+``drift-probe`` annotation. If the probe's successor drifts early too, drift no longer
 makes the NodePool's nodes due.
 """
 
@@ -22,13 +22,12 @@ from hooks.rotation.state.annotations import Changes
 from hooks.rotation.state.records import to_annotation
 
 
-def record_drift_start(view: View, claim: Claim) -> Changes:
-    """Return the annotations for a rotation that starts only because the NodeClaim has drifted."""
-    changes: Changes = {names.FOR_DRIFT: claim.name}
-    if view.pool.drift_probe is None and drifted_early(claim):
-        probe = DriftProbe(claim.name, view.now.replace(microsecond=0), view.pool.template_hash)
-        changes[names.DRIFT_PROBE] = to_annotation(probe)
-    return changes
+def begin_drift_probe(view: View, claim: Claim) -> Changes:
+    """Return the annotation that makes the rotation of a Drifted node a probe, if one is needed."""
+    if view.pool.drift_probe is not None or not drifted_early(claim):
+        return {}
+    probe = DriftProbe(claim.name, view.now.replace(microsecond=0), view.pool.template_hash)
+    return {names.DRIFT_PROBE: to_annotation(probe)}
 
 
 def review_drift_probe(view: View) -> Upkeep:
@@ -62,6 +61,13 @@ def _advance(view: View, probe: DriftProbe) -> DriftProbe | None:
         # A change of the node class does not change the template's hash, but it shows in the next node.
         fixed = any(c.ready and not c.drifted and view.now - c.created > EARLY_DRIFT for c in newer)
         return None if fixed else probe
+    old = view.claim_named(probe.claim)
+    if old is not None and not old.deleting:
+        # A pin has taken the drift back. The nodes that it makes Drifted can be of any age.
+        if not old.drifted:
+            return None
+        # Karpenter also launches nodes for other Pods, and a user can change the image just afterwards.
+        newer = [claim for claim in newer if claim.name == old.surge_claim]
     # Under Recreate, the successor can be created shortly after the rotation has ended.
     age = timedelta(0) if probe.ended is None else view.now - probe.ended - SYNC_MARGIN
     for claim in newer:

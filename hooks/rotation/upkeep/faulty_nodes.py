@@ -24,7 +24,7 @@ def find_faulty_nodes(view: View, policy: Policy, failures: FailedRotations) -> 
     record = failures.move
     failed = [*failures.faulty, record.successor] if failures.node_failed else [*failures.faulty]
     for workload in record.workloads[:_MAX_WORKLOADS]:
-        # A Pod that a trial has moved needs its time to start on the corrected node.
+        # A Pod that a repair has moved needs its time to start on the corrected node.
         verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
         failed += sorted(each.pod.node_name for each in verdicts if each.deadline <= view.now)
     new = {claim.node_name: claim for claim in new_claims(view.obs, record)}

@@ -1,7 +1,7 @@
 """Keeps a NodePool halted until there is evidence that its new nodes work.
 
-A changed image or template is no such evidence. It only lets the failed node be rotated as a *trial*. That
-node's Pods are broken already, so the trial costs no healthy node.
+A changed image or template is no such evidence. It only lets :mod:`hooks.rotation.upkeep.repair` replace the
+failed nodes. Their Pods are broken already, so that costs no healthy node.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from hooks import names
 from hooks.rotation.checks.guards import is_out_of_service
 from hooks.rotation.context import View
 from hooks.rotation.health.controllers import read_health
-from hooks.rotation.health.drift import is_outdated, next_node_differs
-from hooks.rotation.health.evidence import new_claims, successor_claim
+from hooks.rotation.health.drift import next_node_differs
+from hooks.rotation.health.evidence import successor_claim
 from hooks.rotation.health.recovery import (
     judge_moved_pods,
     missing_pods,
@@ -33,7 +33,6 @@ from hooks.rotation.model.records import FailedRotations, VerificationRecord, Wo
 from hooks.rotation.policy.schedule import storable_deadline
 from hooks.rotation.reports.safety_events import halted_event, resumed_event
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import is_disrupted
 from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
 from hooks.rotation.upkeep.halt_handover import call_attention, copy_in, own_share
 
@@ -60,15 +59,9 @@ def review_halt(view: View, policy: Policy, failures: FailedRotations) -> Upkeep
         evidence = _evidence_of_recovery(view, policy, failures)
         if evidence is not None:
             return _resume(view, failures, evidence)
-        trial = _choose_trial(view, policy, failures)
-        current = replace(
-            failures,
-            trial=trial,
-            trial_is_harmless=runs_no_ready_workload(view, view.claim_named(trial)),
-            faulty=find_faulty_nodes(view, policy, failures),
-        )
+        current = replace(failures, faulty=find_faulty_nodes(view, policy, failures))
     except ReadError:
-        # If the health cannot be read, the NodePool stays halted and keeps its trial.
+        # If the health cannot be read, the NodePool stays halted.
         current = failures
     return _keep_halted(view, failures, current)
 
@@ -92,7 +85,7 @@ def _review_halt_elsewhere(
 
 
 def _keep_halted(view: View, failures: FailedRotations, current: FailedRotations) -> Upkeep:
-    current = replace(current, deadline=first_deadline(view))
+    current = replace(current, deadline=first_deadline(view), trial="")
     changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
     event = halted_event(view, current)
     return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
@@ -118,47 +111,6 @@ def is_still_broken(reader: Reader, workload: Workload, since: datetime) -> bool
         return False
     # A workload without any Pod has been deleted.
     return read_health(reader, workload).size > 0
-
-
-# --- The trial. ---
-
-
-def _choose_trial(view: View, policy: Policy, failures: FailedRotations) -> str:
-    """Return the name of an outdated new NodeClaim that runs a broken Pod, or "" if there is none."""
-    # The trial's own drain removes the broken Pod, which must not take the trial away again.
-    for lane in view.pool.active_lanes:
-        if lane.anchor == failures.trial and lane.delete_decided:
-            return failures.trial
-    hosts = _drifted_hosts_of_broken_pods(view, policy, failures.move)
-    # The current trial comes first, so that a rotation in progress is not given up for another one.
-    hosts.sort(key=lambda claim: claim.name != failures.trial)
-    for claim in hosts:
-        if not claim.deleting and is_outdated(view.obs, claim, failures.move):
-            return claim.name
-    return ""
-
-
-def runs_no_ready_workload(view: View, claim: Claim | None) -> bool:
-    """Return whether the NodeClaim exists, and a drain of its Node would stop no Pod that is Ready."""
-    if claim is None:
-        return False
-    return not any(pod.ready and is_disrupted(pod) for pod in view.reader.pods_on(claim.node_name))
-
-
-def _drifted_hosts_of_broken_pods(
-    view: View, policy: Policy, record: VerificationRecord
-) -> list[Claim]:
-    """Return the new NodeClaims that are Drifted, once for each moved Pod that fails there."""
-    drifted = {c.node_name: c for c in new_claims(view.obs, record) if c.drifted}
-    # Until the user changes the image or the template, no Pod needs to be read.
-    if not drifted:
-        return []
-    hosts = []
-    for workload in record.workloads:
-        verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
-        failing = [each.pod for each in verdicts if not each.is_healthy]
-        hosts += [drifted[pod.node_name] for pod in failing if pod.node_name in drifted]
-    return hosts
 
 
 # --- The end of the halt. ---

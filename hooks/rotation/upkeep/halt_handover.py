@@ -1,6 +1,6 @@
 """Hands a halt over to the NodePool of the failed successor, if that is not the old node's NodePool.
 
-Only that NodePool's own syncs can close its faulty nodes, replace them in a trial, and see the repair. A sync
+Only that NodePool's own syncs can close its faulty nodes, replace them, and see the recovery. A sync
 can annotate only its own NodePool, so one NodePool copies the halt, and the other then removes it.
 """
 

@@ -88,7 +88,7 @@ def review_watch(
     try:
         # The check before the start or the delete has usually read the same Pods in this sync.
         failures = failures_under(policy, view.reader, pool, view.now)
-        evidence = evidence_for_a_halt(failures, pool, policy.safety, view.now, soaking)
+        evidence = evidence_for_a_halt(failures, pool, policy.safety, view.now)
         if evidence:
             return WatchReview(NOTHING_WATCHED, halt=_failures_of(view, evidence, soaking))
     except ReadTimeoutError:

@@ -95,7 +95,11 @@ def _settings(policy: Policy) -> Fields:
         "dryRun": policy.dry_run,
         "rotateAhead": policy.rotate_ahead,
         "rotateDrifted": policy.rotate_drifted,
-        "drift": {"soak": policy.drift_soak, "deadline": policy.drift_deadline},
+        "drift": {
+            "soak": policy.drift_soak,
+            "deadline": policy.drift_deadline,
+            "repairOutsideWindows": policy.repairs_outside_windows,
+        },
         "surge": {
             "parallelism": policy.parallelism,
             "cordon": None if policy.cordon is None else policy.cordon.value,

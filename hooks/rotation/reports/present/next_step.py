@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 from hooks.rotation.context import View
-from hooks.rotation.health.verdict import judge
+from hooks.rotation.health.verdict import RECENT, judge
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
@@ -17,7 +17,8 @@ from hooks.rotation.model.reader import ReadError, budgets_of
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.repairs import rotation_of
-from hooks.rotation.reports.present.revisions import Suspect
+from hooks.rotation.policy.schedule import duration_or_none
+from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.halt import name_workloads
 
@@ -31,6 +32,10 @@ def steps_after_failures(
     """Yield the steps that the NodePool's failures call for, most urgent first."""
     down = [each for each in states if each.condition is Condition.DOWN]
     degraded = [each for each in states if each.condition is Condition.DEGRADED]
+    if repair := step_of_repair(view):
+        yield from _deletions_of_dead_pods(view, down)
+        yield repair
+        return
     yield from _ways_back(view, down)
     if halt is not None:
         yield _after_halt(view, halt, states)
@@ -82,12 +87,31 @@ def _ways_back(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
                 yield NextStep(Action.ABORT, text, f"noderotation abort {view.pool.name}")
 
 
+def _deletions_of_dead_pods(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
+    """Yield a step for each dead Pod that keeps the drain of a broken node waiting for over an hour."""
+    for claim in view.obs.claims:
+        grace = duration_or_none(claim.termination_grace_period)
+        is_drained = claim.deleting and claim.name in view.pool.broken_nodes
+        if not is_drained or (grace is not None and grace <= RECENT):
+            continue
+        pods = (pod for each in down for pod in each.failing if pod.node_name == claim.node_name)
+        for pod in (pod for pod in pods if _is_refused(view, pod)):
+            text = f"A PodDisruptionBudget refuses to evict Pod {pod.key}, which is not Ready. Delete it:"
+            yield NextStep(
+                Action.DELETE_POD, text, f"kubectl delete pod -n {pod.namespace} {pod.name}"
+            )
+
+
 def _is_stranded(view: View, entry: Return, pod: Pod) -> bool:
     """Return whether only a person can take the failed Pod off a node to which it would not return."""
     if not pod.node_name or pod.node_name != entry.faulty:
         return False
     if all(lane.anchor != entry.claim for lane in view.pool.active_lanes):
         return True
+    return _is_refused(view, pod)
+
+
+def _is_refused(view: View, pod: Pod) -> bool:
     with suppress(ReadError):
         return bool(refusing_budgets(pod, budgets_of(view.failures_reader, (pod,))))
     return False
@@ -142,7 +166,7 @@ def _after_halt(view: View, halt: FailedRotations, states: Sequence[WorkloadStat
         return _investigate(failing[0])
     is_corrected = suspect.is_corrected
     if is_corrected and suspect.nodes:
-        return suspect.replacement(halt.trial if halt.trial_is_harmless else "")
+        return suspect.replacement()
     # Workloads that have left the faulty nodes, or that work at night, do not clear the revision.
     if not is_corrected and halt.move.changes_revision:
         step = suspect.correction()

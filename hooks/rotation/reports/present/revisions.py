@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from shlex import quote
+from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.health.drift import failed_claims, next_node_differs
@@ -13,6 +14,8 @@ from hooks.rotation.model.present import Action, NextStep
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.reports.present.stops import find_obstacles
+
+_CHANGED: Final = "The image or template has been changed"
 
 
 class Suspect:
@@ -46,32 +49,15 @@ class Suspect:
             text += " If you have set a newer image instead, that shows only when a node has it."
         return NextStep(Action.PIN_IMAGE, text)
 
-    def replacement(self, automatic: str = "") -> NextStep:
-        """Return the step that removes the faulty nodes after the correction.
-
-        ``automatic`` names a NodeClaim that noderotation replaces at any hour.
-        """
-        pool = self._obs.pool
-        done = "The image or template has been changed"
+    def replacement(self) -> NextStep:
+        """Return the step that removes the faulty nodes after the correction."""
         left = [claim for claim in self.nodes if claim.drifted and not claim.deleting]
         # No rotation starts for a node that is NotReady.
         if dead := next((claim for claim in left if self._is_dead(claim)), None):
-            text = f"{done}. Delete the faulty node, which is NotReady:"
+            text = f"{_CHANGED}. Delete the faulty node, which is NotReady:"
             return NextStep(Action.REPLACE_NODES, text, f"kubectl delete nodeclaim {dead.name}")
-        obstacles = find_obstacles(View(self._obs, self._view.reader))
-        if left and obstacles:
-            return obstacles[0].override or obstacles[0].step
-        handled = {automatic, *(lane.anchor for lane in pool.active_lanes)}
-        now = self._view.now
-        waiting = [c for c in left if c.name not in handled and not pool.is_urgent(c.name, now)]
-        if not waiting:
-            text = f"Wait. {done}, and the faulty nodes are being replaced. To follow that:"
-            return NextStep(Action.WAIT, text, f"noderotation status {self._pool} --watch")
-        selection = f"--claim {waiting[0].name}"
-        if self._has_new_image and waiting[0].revision.image == self._record.new_image:
-            selection = f"{self._pool} --image {quote(self._record.new_image)}"
-        text = f"{done}. Replace the faulty nodes now, without waiting for a window:"
-        return NextStep(Action.REPLACE_NODES, text, f"noderotation rotate {selection} --now")
+        image = self._record.new_image if self._has_new_image else ""
+        return _replacement_of(View(self._obs, self._view.reader), left, image)
 
     def _is_dead(self, claim: Claim) -> bool:
         with suppress(ReadError):
@@ -80,3 +66,36 @@ class Suspect:
                 return node is not None and not node.ready
         node = self._view.node_named(claim.node_name)
         return node is not None and not node.ready
+
+
+def step_of_repair(view: View) -> NextStep | None:
+    """Return the step while the NodePool records broken nodes, or None if it records none."""
+    broken = [claim for claim in view.obs.claims if claim.name in view.pool.broken_nodes]
+    if not broken:
+        return None
+    left = [claim for claim in broken if not claim.deleting]
+    # The nodes that need no window end the outage. The others can be decided afterwards.
+    urgent = [claim for claim in left if view.pool.is_urgent(claim.name, view.now)]
+    images = {claim.revision.image for claim in left}
+    # The command for an image must not select a node that Karpenter would launch again.
+    current = {claim.revision.image for claim in view.obs.claims if not claim.drifted}
+    is_one_old_image = len(left) > 1 and len(images) == 1 and images.isdisjoint(current)
+    return _replacement_of(view, urgent or left, images.pop() if is_one_old_image else "")
+
+
+def _replacement_of(view: View, left: Sequence[Claim], image: str) -> NextStep:
+    """Return the step for the faulty nodes that are ``left``. ``image`` is the faulty image, or empty."""
+    pool = view.pool
+    obstacles = find_obstacles(view)
+    if left and obstacles:
+        return obstacles[0].override or obstacles[0].step
+    rotating = {lane.anchor for lane in pool.active_lanes}
+    waiting = [c for c in left if c.name not in rotating and not pool.is_urgent(c.name, view.now)]
+    if not waiting:
+        text = f"Wait. {_CHANGED}, and the faulty nodes are being replaced. To follow that:"
+        return NextStep(Action.WAIT, text, f"noderotation status {pool.name} --watch")
+    selection = f"--claim {waiting[0].name}"
+    if image and waiting[0].revision.image == image:
+        selection = f"{pool.name} --image {quote(image)}"
+    text = f"{_CHANGED}. Replace the faulty nodes now, without waiting for a window:"
+    return NextStep(Action.REPLACE_NODES, text, f"noderotation rotate {selection} --now")

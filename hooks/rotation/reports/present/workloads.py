@@ -19,6 +19,7 @@ from hooks.rotation.model.present import Condition, WorkloadState
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.terms import seconds
+from hooks.rotation.reports.failed_workloads import failures_of_repairs
 from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 _MAX_NODES: Final = 10
@@ -33,7 +34,7 @@ def recorded_failures(view: View) -> list[Workload]:
         found += pool.failures.move.workloads
     found += (each.workload for each in reversed(pool.unrecovered.broken))
     found += (each for entry in returns for each in entry.failed_workloads)
-    return found
+    return found + failures_of_repairs(view)
 
 
 def affected_workloads(view: View) -> list[Workload]:

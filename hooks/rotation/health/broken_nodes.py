@@ -1,0 +1,216 @@
+"""Finds the Drifted nodes whose image or template has broken Pods, so that a new node would repair them.
+
+Every new image makes nodes Drifted, and most clusters have an app that fails for its own reasons. A failing
+Pod therefore counts only with evidence against its node. ``NodeExaminer._counts`` lists the kinds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from hooks.rotation.health.controllers import read_health, version_of, workload_of
+from hooks.rotation.health.drift import EARLY_DRIFT, is_outdated
+from hooks.rotation.health.evidence import new_claims
+from hooks.rotation.health.recovery import has_no_working_pod, judge_moved_pods
+from hooks.rotation.health.shortages import short_since
+from hooks.rotation.health.verdict import RECENT, Terms, judge
+from hooks.rotation.model.blame import returns_against_the_revision
+from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.observation import Observation
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Safety
+from hooks.rotation.model.reader import ListTooLongError, Reader
+from hooks.rotation.model.records import FailedRotations, Workload
+from hooks.rotation.model.urgent import REPAIR_TIME
+from hooks.rotation.model.verdicts import Cause, Sign, Verdict
+from hooks.rotation.successor.pod_requests import is_disrupted
+
+_RESTART_BACKOFF: Final = timedelta(minutes=5)
+"""The longest time for which the kubelet delays the restart of a crashed container."""
+
+
+class BrokenNode(NamedTuple):
+    """A Drifted node on which Pods fail, with evidence that a node of another revision would run them."""
+
+    claim: Claim
+    runs_nothing: bool
+    """Whether no workload Pod works there, so that a drain disturbs nothing."""
+    keeps_down: bool
+    """Whether one of the failing Pods belongs to a workload that has no working Pod."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Failure:
+    claim: Claim
+    workload: Workload
+    verdict: Verdict
+
+
+class NodeExaminer:
+    """Weighs the failing Pods on a NodePool's Drifted nodes. ``halt`` is the NodePool's halt, if any."""
+
+    def __init__(
+        self, reader: Reader, obs: Observation, safety: Safety, halt: FailedRotations | None
+    ) -> None:
+        self._reader = reader
+        self._obs = obs
+        self._now = obs.now
+        self._safety = safety
+        self._terms = Terms(safety.recovery_timeout)
+        self._halt = halt
+        self._claims = {claim.node_name: claim for claim in obs.claims}
+
+    def broken_nodes(self, claims: Sequence[Claim], known: frozenset[str]) -> list[BrokenNode]:
+        """Return the broken ones of the Drifted ``claims``. ``known`` names those that were found earlier."""
+        failures = [each for claim in claims for each in self._failures_on(claim)]
+        stopped = {each.workload.identity for each in failures if self._has_stopped_working(each)}
+        found = []
+        for claim in claims:
+            own = [each for each in failures if each.claim is claim]
+            # The evidence can go with the first nodes that are repaired.
+            if claim.name not in known:
+                own = [each for each in own if self._counts(each, several=len(stopped) > 1)]
+            if workloads := {*(each.workload for each in own), *self._halted_workloads(claim)}:
+                runs_nothing = not any(each.is_healthy for each in self._verdicts_on(claim))
+                keeps_down = any(map(self._is_down, sorted(workloads, key=lambda e: e.identity)))
+                found.append(BrokenNode(claim, runs_nothing, keeps_down))
+        return found
+
+    def _verdicts_on(self, claim: Claim) -> list[Verdict]:
+        pods = (pod for pod in self._reader.pods_on(claim.node_name) if is_disrupted(pod))
+        return [judge(pod, self._now, self._terms) for pod in pods if not pod.deleting]
+
+    def _failures_on(self, claim: Claim) -> Iterator[_Failure]:
+        for verdict in self._verdicts_on(claim):
+            workload = workload_of(verdict.pod)
+            if workload is None or workload.finite or verdict.cause is not Cause.REVISION:
+                continue
+            # A crash after a long run is an incident of its own, however many the Pod has had.
+            deadline = verdict.deadline
+            if not _is_in_crash_loop(verdict.pod):
+                deadline = max(deadline, (verdict.pod.last_change or ALWAYS) + self._terms.timeout)
+            if verdict.is_failing and deadline <= self._now:
+                yield _Failure(claim, workload, verdict)
+
+    def _is_down(self, workload: Workload) -> bool:
+        health = read_health(self._reader, workload)
+        return has_no_working_pod(workload, health, self._terms, self._now)
+
+    # --- The evidence. ---
+
+    def _counts(self, failure: _Failure, *, several: bool) -> bool:
+        """Return whether the node is to blame. ``several`` is whether two workloads have stopped working."""
+        claim = failure.claim
+        if self._is_blamed(claim):
+            return True
+        if not self._has_led_to_the_change(failure) or self._fails_on_another_image(failure):
+            return False
+        if self._is_rolled_back(claim) or self._obs.pool.watch.has_failed_on(claim.node_name):
+            return True
+        if self._works_on_another_image(failure):
+            return True
+        # An app that crashes now and then may just be having its crash.
+        return self._has_stopped_working(failure) and (several or not self._has_crashed(failure))
+
+    def _halted_workloads(self, claim: Claim) -> Iterator[Workload]:
+        """Yield the workloads of the halt that have a moved Pod on this new node, and still lack it."""
+        halt = self._halt
+        if halt is None or not self._is_of_the_halt(claim):
+            return
+        for workload in halt.move.workloads:
+            verdicts = judge_moved_pods(self._reader, halt.move, self._safety, workload, self._now)
+            if any(v.pod.node_name == claim.node_name and not v.is_healthy for v in verdicts):
+                yield workload
+
+    def _is_of_the_halt(self, claim: Claim) -> bool:
+        halt = self._halt
+        if halt is None or not is_outdated(self._obs, claim, halt.move):
+            return False
+        return any(each is claim for each in new_claims(self._obs, halt.move))
+
+    def _is_blamed(self, claim: Claim) -> bool:
+        """Return whether the halt or the returns have shown that the node's revision is at fault."""
+        if self._is_of_the_halt(claim):
+            return True
+        against = returns_against_the_revision(self._obs.pool.returns)
+        return any(each.revision == claim.revision for each in against)
+
+    def _has_led_to_the_change(self, failure: _Failure) -> bool:
+        """Return whether the workload began to fail shortly before the node became Drifted.
+
+        Otherwise the change is no answer to the failure: the app was always broken, or has broken since.
+        """
+        drifted = failure.claim.drifted_at or self._now
+        began = self._began(failure)
+        # A workload that was broken before its Pod moved has a new Pod, but an old shortage.
+        if (short := short_since(self._reader, failure.workload)) > ALWAYS:
+            began = min(began, short)
+        return drifted - REPAIR_TIME <= began <= drifted
+
+    def _began(self, failure: _Failure) -> datetime:
+        pod = failure.verdict.pod
+        changed = pod.last_change or ALWAYS
+        if pod.last_crash is None or not _is_in_crash_loop(pod):
+            return changed
+        # Only the number of restarts shows how long a crash loop has lasted.
+        created = pod.created if isinstance(pod.created, datetime) else ALWAYS
+        cycle = pod.last_crash.ran + _RESTART_BACKOFF
+        restarts = min(pod.last_crash.restarts, (self._now - created) // cycle)
+        return min(changed, self._now - restarts * cycle)
+
+    def _has_stopped_working(self, failure: _Failure) -> bool:
+        """Return whether the Pod has worked on this node for longer than it has failed."""
+        created = failure.verdict.pod.created
+        if not isinstance(created, datetime) or not self._has_led_to_the_change(failure):
+            return False
+        began = self._began(failure)
+        if failure.verdict.sign is Sign.RELAPSED:
+            return True
+        return began - created > max(self._now - began, self._terms.timeout)
+
+    def _has_crashed(self, failure: _Failure) -> bool:
+        crash = failure.verdict.pod.last_crash
+        if crash is None:
+            return False
+        # A daily crash is at most a day and a night ago.
+        return self._now - (crash.restarted or self._now) < 3 * REPAIR_TIME
+
+    def _is_rolled_back(self, claim: Claim) -> bool:
+        """Return whether an older node is not Drifted, which shows that a user has taken a change back."""
+        # Karpenter marks the nodes one by one.
+        if self._now - (claim.drifted_at or self._now) < EARLY_DRIFT:
+            return False
+        older = (each for each in self._obs.claims if each.created < claim.created)
+        return any(each.ready and not each.drifted and not each.deleting for each in older)
+
+    def _siblings_on_other_images(self, failure: _Failure) -> list[Verdict]:
+        pods: Sequence[Pod] = ()
+        with suppress(ListTooLongError):
+            pods = read_health(self._reader, failure.workload).pods
+        verdicts = []
+        for pod in pods:
+            host = self._claims.get(pod.node_name)
+            if host is not None and host.revision.image != failure.claim.revision.image:
+                verdicts.append(judge(pod, self._now, self._terms))
+        return verdicts
+
+    def _fails_on_another_image(self, failure: _Failure) -> bool:
+        return any(each.is_failing for each in self._siblings_on_other_images(failure))
+
+    def _works_on_another_image(self, failure: _Failure) -> bool:
+        version = version_of(failure.verdict.pod)
+        siblings = self._siblings_on_other_images(failure)
+        return any(each.is_healthy and version_of(each.pod) == version for each in siblings)
+
+
+def _is_in_crash_loop(pod: Pod) -> bool:
+    crash = pod.last_crash
+    if crash is None or crash.restarts <= 1 or crash.ran >= RECENT:
+        return False
+    # The last of a Pod's old restarts says nothing about a failure that has begun much later.
+    return crash.restarted is None or (pod.last_change or ALWAYS) - crash.restarted < RECENT

@@ -1,0 +1,180 @@
+"""Keeps the NodePool's ``repair`` annotation, which names the broken nodes that a change has made Drifted.
+
+Karpenter's drift would replace such a node at once. A repair is the request with which noderotation does the
+same, like a ``rotate --now`` that nobody had to type. :mod:`hooks.rotation.health.broken_nodes` finds the
+nodes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from hooks import names
+from hooks.rotation.context import View
+from hooks.rotation.health.broken_nodes import BrokenNode, NodeExaminer
+from hooks.rotation.health.drift import drifted_early, next_node_differs
+from hooks.rotation.health.verdict import RECENT
+from hooks.rotation.model.blockers import NodeCheckResult
+from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Decision, Step, Upkeep
+from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.records import FailedRotations
+from hooks.rotation.model.urgent import REPAIR_TIME, Repairs
+from hooks.rotation.model.writes import EmitEvent
+from hooks.rotation.policy.due import has_drift_loop
+from hooks.rotation.reports.events import event_about, event_name
+from hooks.rotation.state.halt import halt_of, may_replace_during_halt
+from hooks.rotation.state.records import to_annotation
+
+MAX_EXAMINED: Final = 20
+"""How many Drifted nodes a NodePool examines in a minute, and how many broken ones in a sync."""
+
+
+def review_repairs(view: View, decision: Decision) -> Upkeep:
+    """Return the change of the ``repair`` annotation, or the Event that reports the stored repairs."""
+    # A rotation needs the time of the sync. The next one does not start before the record is up to date.
+    changes = repair_changes(view, reads=decision.step is Step.IDLE)
+    return Upkeep(changes) if changes else Upkeep(events=_events(view))
+
+
+def repair_changes(view: View, selected: str = "", *, reads: bool = True) -> dict[str, str | None]:
+    """Return the change that brings the annotation up to date. The ``selected`` NodeClaim is read again."""
+    policy = view.governance.policy
+    stored = view.pool.repairs
+    # A typing error in the policy must not lose the evidence.
+    if policy is None and view.governance.names:
+        return {}
+    wanted = None if policy is None else _wanted(view, policy, selected, reads=reads)
+    if wanted == view.pool.repair:
+        return {}
+    if wanted is None and stored is not None and _delays_retries(view, stored):
+        wanted = replace(stored, claims=frozenset(), broken=frozenset())
+        if wanted == stored:
+            return {}
+    return {names.REPAIR: None if wanted is None else to_annotation(wanted)}
+
+
+def _delays_retries(view: View, stored: Repairs) -> bool:
+    """Return whether a return waits for the end of the request, so that a new one must not begin yet."""
+    is_open = stored.is_open(view.now)
+    return is_open and any(each.at >= stored.since for each in view.pool.returns.moves)
+
+
+def _wanted(view: View, policy: Policy, selected: str, *, reads: bool) -> Repairs | None:
+    pool = view.pool
+    halt = halt_of(pool, policy)
+    eligible = _eligible(view, policy, halt)
+    rotating = pool.broken_nodes & {lane.anchor or "" for lane in pool.active_lanes}
+    broken = rotating | (pool.broken_nodes & {claim.name for claim in eligible})
+    urgent: set[str] = set()
+    idle = [claim for claim in eligible if claim.name not in rotating]
+    examined = _to_examine(view, policy, halt, idle, selected) if reads else []
+    try:
+        found = NodeExaminer(view.failures_reader, view.obs, policy.safety, halt).broken_nodes(
+            examined, pool.broken_nodes
+        )
+    except ReadError:
+        # No node is added or removed on the strength of a failed read.
+        pass
+    else:
+        broken = broken.difference(claim.name for claim in examined)
+        broken |= {each.claim.name for each in found}
+        urgent = {each.claim.name for each in found if _needs_no_window(policy, each)}
+        view.examined.update((_key(claim), NodeCheckResult()) for claim in examined)
+    if not broken:
+        return None
+    return _updated(view, frozenset(broken), frozenset(urgent))
+
+
+def _updated(view: View, broken: frozenset[str], urgent: frozenset[str]) -> Repairs:
+    stored = view.pool.repairs
+    now = view.now.replace(microsecond=0)
+    if stored is None or not stored.is_plausible(now) or (urgent and not stored.is_open(now)):
+        return Repairs(now, now + REPAIR_TIME, urgent, broken)
+    # A workload is no longer down when its first node is repaired, but it still needs the others.
+    return replace(stored, claims=(stored.claims | urgent) & broken, broken=broken)
+
+
+def _needs_no_window(policy: Policy, node: BrokenNode) -> bool:
+    # A window limits when working Pods are disturbed.
+    if node.runs_nothing:
+        return True
+    return node.keeps_down and policy.repairs_outside_windows and policy.rotate_drifted
+
+
+def _eligible(view: View, policy: Policy, halt: FailedRotations | None) -> list[Claim]:
+    """Return the nodes that a repair could replace with a different one."""
+    if policy.dry_run or not (policy.rotate_drifted or halt):
+        return []
+    # If a repair's own successor has failed, the change has repaired nothing.
+    if halt is not None and not next_node_differs(view.obs, halt.move):
+        return []
+    claims = [claim for claim in view.obs.claims if claim.drifted and not claim.deleting]
+    if halt is not None and not policy.rotate_drifted:
+        claims = [claim for claim in claims if may_replace_during_halt(halt, claim)]
+    if has_drift_loop(view.pool):
+        template = view.pool.template_hash
+        return [c for c in claims if not drifted_early(c) or c.revision.nodepool_hash != template]
+    return claims
+
+
+def _to_examine(
+    view: View, policy: Policy, halt: FailedRotations | None, claims: Sequence[Claim], selected: str
+) -> list[Claim]:
+    """Return a bounded number of the nodes that are known to be broken, or that may be."""
+    known = [claim for claim in claims if claim.name in view.pool.broken_nodes]
+    # A Pod that has failed before the change has had its time by then. Later, only a halt causes a look.
+    span = add_clamped(view.now, -RECENT - policy.safety.recovery_timeout)
+    suspects = []
+    fresh = []
+    for claim in claims:
+        if claim.name in view.pool.broken_nodes:
+            continue
+        if halt is not None and may_replace_during_halt(halt, claim):
+            suspects.append(claim)
+        elif claim.drifted_at is not None and claim.drifted_at >= span:
+            fresh.append(claim)
+    chosen = _this_minutes_share(view, [*known, *suspects])
+    chosen += (claim for claim in known if claim.name == selected and claim not in chosen)
+    # Karpenter marks the nodes one by one, and each causes a sync. Their Pods are weighed together.
+    share = _this_minutes_share(view, fresh)
+    if any(_key(claim) not in view.obs.examined for claim in share):
+        chosen += share
+    return chosen
+
+
+def _this_minutes_share(view: View, claims: Sequence[Claim]) -> list[Claim]:
+    """Return up to ``MAX_EXAMINED`` of the NodeClaims. An idle NodePool is synced once in each minute."""
+    shares = -(-len(claims) // MAX_EXAMINED)
+    minute = int(view.now.timestamp() // DEFAULT_RESYNC_DELAY.total_seconds())
+    return list(claims[minute % shares :: shares]) if claims else []
+
+
+def _key(claim: Claim) -> str:
+    return f"repair/{claim.uid}"
+
+
+def _events(view: View) -> tuple[EmitEvent, ...]:
+    stored = view.pool.repairs
+    if stored is None or not stored.broken:
+        return ()
+    nodes = format_name_list(sorted(stored.claims or stored.broken), 5)
+    when = "now, without waiting for a maintenance window"
+    if not stored.claims:
+        when = (
+            "first in the next maintenance window, because other Pods work there. To replace them"
+            f" earlier, run the command that `noderotation status {view.pool.name}` prints"
+        )
+    note = (
+        f"Pods fail on NodeClaim {nodes}, whose image or template has since been changed. noderotation"
+        f" replaces the broken nodes {when}."
+    )
+    name = event_name(
+        view.pool.uid, names.REPAIR_PLANNED, stored.since.isoformat(), str(bool(stored.claims))
+    )
+    return (event_about(view.pool, name, names.REPAIR_PLANNED, note, view.now),)

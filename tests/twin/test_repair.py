@@ -1,0 +1,253 @@
+"""An image that reaches the nodes over a weekend, fails under Monday's load, and is then taken back.
+
+Nobody runs a command. There is a window every night from 01:00 to 05:00.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+from hooks.names import FREEZE, ROTATION_STARTED
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from simulator.cluster.controllers.podstatus import oom_killed, unready
+from simulator.cluster.objects import Obj, name_of, namespace_of
+from tests.scenarios.policies import stamp
+from tests.twin import catalogue, incidents, ordinary
+from tests.twin.apps import LARGE, SMALL, App, annotated
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
+from tests.twin.measures import outages
+from tests.twin.playing import play
+from tests.twin.situations import app, recommended
+from tests.twin.timeline import OWN_ALARM, Timeline, is_service, is_serving, node_of
+
+pytestmark = pytest.mark.slow
+
+WEAK_IMAGE = Arrival("weak", incidents.new_image, 20 * HOUR)
+LOAD = 3 * DAY + 9 * HOUR
+PINNED = LOAD + 30 * MINUTE
+NO_OPT_IN = {"soak": "20h"}
+
+
+def fail_under_load(it: App, apps: Collection[str] = (), *, crashes: bool = False) -> None:
+    """From now on, the Pods of ``apps``, or all, fail on the weak image."""
+
+    def fail(pod: Obj) -> None:
+        states = (claim.get("status", {}) for claim in it.api.find("NodeClaim"))
+        weak = {each.get("nodeName") for each in states if each.get("imageID") == "weak"}
+        if not is_service(pod) or node_of(pod) not in weak:
+            return
+        if apps and namespace_of(pod) not in apps:
+            return
+        it.annotate(pod, *((OOM_AFTER, "2m") if crashes else (READY_AFTER, "never")))
+        if is_serving(pod):
+            it.change_status(pod, oom_killed if crashes else unready)
+
+    def look() -> None:
+        for pod in it.api.find("Pod"):
+            if not {OOM_AFTER, READY_AFTER} & pod["metadata"].get("annotations", {}).keys():
+                fail(pod)
+        it.after(MINUTE, look)
+
+    look()
+
+
+def set_image(it: App, image: str = "first") -> None:
+    it.api.patch("KWOKNodeClass", it.pool, {"spec": {"image": image}})
+
+
+def weekend(
+    *workloads: Arrival,
+    fails: Collection[str] = (),
+    crashes: bool = False,
+    load: timedelta = LOAD,
+    lasts: timedelta = 5 * HOUR,
+    **features: object,
+) -> Cluster:
+    incident = (
+        WEAK_IMAGE,
+        app(fail_under_load, load, apps=fails, crashes=crashes),
+        app(set_image, load + 30 * MINUTE),
+    )
+    return recommended(*workloads, *incident, until=load + lasts, **features)
+
+
+def each_of(count: int, situation: Callable[..., None], **values: object) -> list[Arrival]:
+    name = f"{situation.__name__}-{values.get('cpu', LARGE)}"
+    after = (14 * HOUR + n * MINUTE for n in range(count))
+    return [Arrival(f"{name}-{n}", partial(situation, **values), at) for n, at in enumerate(after)]
+
+
+def last_outages(run: Timeline) -> dict[str, timedelta]:
+    """Return how long each workload was down in the hours after the load began."""
+    recent = MONDAY + run.cluster.duration - 6 * HOUR
+    down: dict[str, timedelta] = {}
+    for name, (start, end) in outages(run):
+        if start >= recent:
+            down[name] = down.get(name, timedelta(0)) + (end - start)
+    return down
+
+
+def starts(run: Timeline, after: timedelta) -> list[timedelta]:
+    events = (life[0] for life in run.lives("Event") if life[0].obj["reason"] == ROTATION_STARTED)
+    return sorted(each.at - MONDAY for each in events if each.at >= MONDAY + after)
+
+
+def starts_by_day(run: Timeline) -> list[timedelta]:
+    return [at for at in starts(run, timedelta(0)) if not HOUR <= at % DAY < 5 * HOUR]
+
+
+def dead_pods(run: Timeline) -> list[str]:
+    pods = filter(is_service, run.before("Pod", run.cluster.end))
+    return [name_of(pod) for pod in pods if not is_serving(pod)]
+
+
+WEBS = each_of(3, catalogue.web, pdb=False)
+SINGLES = each_of(8, catalogue.single)
+MIXED = [*each_of(3, catalogue.single), *each_of(6, catalogue.single, cpu=SMALL)]
+TWO_SMALL = {MIXED[3].name, MIXED[8].name}
+
+
+@pytest.mark.parametrize(
+    "cluster",
+    [
+        pytest.param(weekend(*WEBS), id="all apps"),
+        pytest.param(weekend(*each_of(3, catalogue.web)), id="under PDBs"),
+        pytest.param(weekend(*SINGLES), id="eight single replicas"),
+        pytest.param(weekend(*SINGLES, crashes=True), id="crash loops"),
+        pytest.param(weekend(*WEBS, strategy="Surge"), id="Surge"),
+        pytest.param(weekend(*WEBS, drift=NO_OPT_IN), id="nothing works, without the field"),
+        pytest.param(weekend(*MIXED, fails=TWO_SMALL), id="two apps"),
+        pytest.param(weekend(*MIXED, fails=TWO_SMALL, crashes=True), id="two apps crash"),
+        pytest.param(weekend(*MIXED, fails={MIXED[3].name}), id="one app"),
+        pytest.param(weekend(*SINGLES[:3], load=DAY + 9 * HOUR), id="only the soak's node"),
+        pytest.param(
+            weekend(*SINGLES[:3], load=DAY + 9 * HOUR, crashes=True), id="crashes in the soak"
+        ),
+    ],
+)
+def test_the_pin_ends_the_outage_within_an_hour_of_stock_karpenter(cluster: Cluster) -> None:
+    ours = play(cluster)
+    down = last_outages(ours)
+    stock = last_outages(play(cluster, Setup.ALONE))
+    assert down
+    assert max(down.values()) <= max(stock.values()) + HOUR, (down, stock)
+    assert dead_pods(ours) == []
+    assert ours.commands == []
+    pages = [page for page in ours.pages if page.alert != OWN_ALARM]
+    assert all(page.resolved is not None for page in pages)
+
+
+def test_without_the_field_a_node_with_working_pods_goes_first_in_the_next_window() -> None:
+    advice: list[str] = []
+
+    def ask(it: App) -> None:
+        advice.append(it.command("status", it.pool).output)
+
+    victim = MIXED[8].name
+    asked = app(ask, PINNED + HOUR)
+    run = play(weekend(*MIXED, asked, fails={victim}, lasts=17 * HOUR, drift=NO_OPT_IN))
+    assert starts_by_day(run) == []
+    assert "noderotation rotate --claim" in advice[0]
+    assert f"{victim}/" in run.pages[-1].text
+    (outage,) = (period for name, period in outages(run) if name == victim)
+    assert outage.end - MONDAY < 4 * DAY + HOUR + 10 * MINUTE
+
+
+def pause(it: App) -> None:
+    it.api.patch("NodePool", it.pool, annotated(FREEZE, stamp(it.now() + 2 * HOUR)))
+
+
+def test_a_repair_waits_for_a_pause() -> None:
+    run = play(weekend(*WEBS, app(pause, LOAD)))
+    assert LOAD + 2 * HOUR <= starts_by_day(run)[0] < LOAD + 2 * HOUR + 11 * MINUTE
+    assert dead_pods(run) == []
+
+
+def recover(it: App) -> None:
+    for pod in filter(is_service, it.api.find("Pod")):
+        it.annotate(pod, READY_AFTER, "1s")
+
+
+def test_pods_that_recover_during_the_pause_are_left_alone() -> None:
+    run = play(weekend(*WEBS, app(pause, LOAD), app(recover, LOAD + HOUR)))
+    assert dead_pods(run) == []
+    assert starts_by_day(run) == []
+
+
+def test_a_second_bad_image_replaces_each_dead_node_once() -> None:
+    cluster = weekend(*SINGLES[:3])
+    arrivals = (*cluster.arrivals[:-1], app(incidents.bad_image, PINNED, repair=100 * DAY))
+    run = play(replace(cluster, arrivals=arrivals, outage_repair=None))
+    assert len(starts_by_day(run)) == 3
+
+
+# --- Failures that no image has caused. ---
+
+NEXT_IMAGE = 3 * DAY + 15 * HOUR
+
+
+def hang(it: App, after: timedelta) -> None:
+    """One replica that loses its database, so that it is Ready on no node."""
+
+    def fail() -> None:
+        it.watch("Pod", "ADDED", it.hang)
+        for pod in it.pods():
+            it.hang(pod)
+
+    it.deploy()
+    it.after(MONDAY + after - it.now(), fail)
+
+
+def crash_loop(it: App, kind: str) -> None:
+    it.deploy(1, it.template(LARGE, {OOM_AFTER: "20m"}), kind)
+
+
+def never_ready(it: App, kind: str) -> None:
+    it.deploy(1, it.template(LARGE, {READY_AFTER: "never"}), kind)
+
+
+def long_daily_crash(it: App) -> None:
+    """One replica that crashes every day half an hour before the image arrives, and then needs an hour."""
+
+    def crash() -> None:
+        for pod in filter(is_serving, it.pods()):
+            it.annotate(pod, READY_AFTER, "1h")
+            it.change_status(pod, oom_killed)
+
+    it.deploy()
+    it.daily(14 * HOUR + 30 * MINUTE, crash)
+
+
+def bad_release(it: App) -> None:
+    def release() -> None:
+        it.change("Deployment", template=annotated(READY_AFTER, "never"))
+
+    it.deploy()
+    it.change("Deployment", strategy={"type": "Recreate", "rollingUpdate": None})
+    it.after(MONDAY + NEXT_IMAGE - HOUR - it.now(), release)
+
+
+@pytest.mark.parametrize(
+    ("tenant", "copies"),
+    [
+        pytest.param(partial(never_ready, kind="Deployment"), 2, id="never Ready"),
+        pytest.param(partial(never_ready, kind="StatefulSet"), 2, id="a StatefulSet, never Ready"),
+        pytest.param(partial(crash_loop, kind="Deployment"), 2, id="always crashing"),
+        pytest.param(partial(ordinary.daily_crash, hour=15), 2, id="a daily crash"),
+        pytest.param(long_daily_crash, 1, id="a long daily crash"),
+        pytest.param(bad_release, 2, id="a bad release"),
+        pytest.param(partial(hang, after=2 * DAY + 12 * HOUR), 2, id="down since yesterday"),
+        pytest.param(partial(hang, after=NEXT_IMAGE + MINUTE), 2, id="down after the image"),
+    ],
+)
+def test_a_tenants_failure_opens_no_window(tenant: Callable[[App], None], copies: int) -> None:
+    tenants = (Arrival(f"tenant-{n}", tenant) for n in range(copies))
+    images = (WEAK_IMAGE, app(set_image, NEXT_IMAGE, image="next"))
+    run = play(recommended(*WEBS[:1], *tenants, *images, until=NEXT_IMAGE + 3 * HOUR))
+    assert starts(run, timedelta(0))
+    assert starts_by_day(run) == []
