@@ -29,6 +29,8 @@ spec:
     soak: 20h
     # A blocked node that has been Drifted for five days can be drained by force in a window.
     deadline: 120h
+    # After you pin a good image, the nodes that keep a workload down are replaced at any hour.
+    repairOutsideWindows: true
   surge:
     # Karpenter may choose any zone and capacity type that the Pods allow.
     matchNodeRequirements:

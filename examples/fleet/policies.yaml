@@ -17,7 +17,7 @@ spec:
   ageThreshold: calendar
   rotateAhead: true
   rotateDrifted: true
-  drift: {soak: 20h, deadline: 120h}
+  drift: {soak: 20h, deadline: 120h, repairOutsideWindows: true}
   surge:
     matchNodeRequirements:
       required: [kubernetes.io/arch]

@@ -22,6 +22,7 @@ from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.move.going_back import is_return_over
 from hooks.rotation.move.guard import is_return_recorded
 from hooks.rotation.move.lateness import with_outcome
+from hooks.rotation.move.overlap import with_second_scout
 from hooks.rotation.move.pace import has_scout_arrived
 from hooks.rotation.move.progress import Progress, read_progress
 from hooks.rotation.move.wording import describe_given_up, describe_refusal
@@ -83,7 +84,7 @@ class MovingRotation(GovernedRotation):
                 self.reader, self.move, self.claim.node_name, self.patience, self.now
             )
             may_force = self._may_stop_pods_first(workloads)
-            return [
+            outcomes = [
                 with_outcome(
                     self.reader, each, self.move, self.safety, self.now, may_force=may_force
                 )
@@ -93,12 +94,18 @@ class MovingRotation(GovernedRotation):
             raise
         except ReadError as error:
             return error
+        if self._may_break_a_lock and self.move.is_advancing:
+            return with_second_scout(workloads, outcomes)
+        return outcomes
+
+    @lazy
+    def _may_break_a_lock(self) -> bool:
+        is_allowed = self.safety.on_last_chance is not OnLastChance.EXPIRE
+        return is_allowed and is_last_chance_for_a_lock(self, self.move.started)
 
     def _may_stop_pods_first(self, workloads: Sequence[Progress]) -> bool:
         """Return whether the node cannot wait, and other workloads show that the new revision works."""
-        if self.safety.on_last_chance is OnLastChance.EXPIRE:
-            return False
-        if not is_last_chance_for_a_lock(self, self.move.started):
+        if not self._may_break_a_lock:
             return False
         is_proven = self.lane.to_verify is not None and not self.lane.to_verify.tests_revision
         return is_proven or has_scout_arrived(self.move, workloads)

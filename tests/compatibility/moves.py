@@ -108,7 +108,7 @@ _JOURNEYS: Final = (
         "hold in mid-move",
         move.two_workloads,
         *on(always, failing("web", "mail")),
-        *on(move.all_are_scheduled, _add_query, failing("web")),
+        *on(move.scout_is_starting, _add_query, failing("web")),
         *on(announced("OnHold"), failing()),
         *_END_OF_HOLD,
     ),

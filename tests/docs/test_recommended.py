@@ -120,7 +120,7 @@ def test_the_twins_headline_has_it(seed: int, group: Group) -> None:
     assert group_of(seed) is group
     expected = RECOMMENDED_SPEC | {"maxAge": go(cluster.lifetime)}
     if cluster.longest_wait > 3 * DAY:
-        expected["drift"] = {"deadline": "120h"}
+        expected["drift"] = {"deadline": "120h", "repairOutsideWindows": True}
     assert cluster.features == expected
     assert cluster.reserve == 28 * DAY
     assert (cluster.graceful_drain, cluster.protect_last_replica) == (True, True)

@@ -1,18 +1,22 @@
-"""Tests ``drift.soak``, the watch outside the windows, and ``rotate --now`` on a real control plane."""
+"""Tests ``drift.soak``, the watch outside the windows, repairs and ``--now`` on a real control plane."""
 
 from __future__ import annotations
+
+import pytest
 
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.stage import HookServer, RealStage
-from tests.scenarios.weak_image import soak_halt_and_roll_back
+from tests.scenarios.weak_image import SCENARIOS
 
 
-def test_a_weak_image_soaks_halts_and_is_rolled_back(
-    plane: ControlPlane, history: Recorder, server: HookServer
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_failing_template(
+    name: str, plane: ControlPlane, history: Recorder, server: HookServer
 ) -> None:
-    stage = RealStage("weak", plane, history, server, crowded=True)
+    stage = RealStage(name, plane, history, server, crowded=True)
     try:
-        soak_halt_and_roll_back(stage)
+        with stage.probing():
+            SCENARIOS[name](stage)
     finally:
         stage.remove_objects()

@@ -26,7 +26,7 @@ from tests.scenarios.manifests import Shape
 from tests.scenarios.policies import SAFETY
 
 PREVIOUS_RELEASE: Final = "872559e9"
-"""The commit of release 0.5.0."""
+"""The commit of release 0.6.0."""
 
 
 @pytest.fixture(scope="session")
@@ -84,8 +84,8 @@ def test_rotations_continue_and_a_halt_stays(
             set_image(halted.world, "0s")
             halted.reported("RotationResumed", halted.pool)
             halted.finish()
-            first, trial, last = (one.claim for one in halted.rotations())
-            assert (trial, sorted([first, last])) == (broken, halted.originals)
+            first, repaired, last = (one.claim for one in halted.rotations())
+            assert (repaired, sorted([first, last])) == (broken, halted.originals)
 
 
 def _halt(stage: RealStage) -> RotationDriver:

@@ -1,4 +1,4 @@
-"""``plan`` and ``status`` follow the default last chance, waiting drains, awaited Jobs and trials."""
+"""``plan`` and ``status`` follow the default last chance, waiting drains, awaited Jobs and repairs."""
 
 from __future__ import annotations
 
@@ -202,7 +202,7 @@ def test_moved_workloads_that_fail_postpone_the_next_rotation(
     assert first - NOW == timedelta(hours=12 if suspect else 11)
 
 
-def test_a_halted_pool_rotates_only_its_trial() -> None:
+def test_a_halted_pool_rotates_only_its_broken_node() -> None:
     marks = ours(verification_failed=to_annotation(replace(FAILURE, trial="new")))
     world = (
         policy(NIGHT),
@@ -215,7 +215,7 @@ def test_a_halted_pool_rotates_only_its_trial() -> None:
     assert (starts(plan), missed(plan)) == ("new 2 02:00", {"a": "Halted"})
     assert status(*world)["halt"]["trial"] == "new"
     for command in ("plan --for 3d", "status"):
-        assert "as a trial" in " ".join(run(command, *world).stdout.split())
+        assert "has since been changed" in " ".join(run(command, *world).stdout.split())
 
 
 def test_the_status_says_that_a_halt_has_closed_a_faulty_node() -> None:

@@ -387,6 +387,26 @@ def test_the_status_names_the_workloads_that_a_verification_awaits() -> None:
         ) in text
 
 
+@pytest.mark.parametrize(("timeout", "is_awaited"), [("15m", True), ("1m", False)])
+def test_the_status_awaits_a_pod_that_is_ready_after_a_crash_for_the_policys_time(
+    timeout: str, is_awaited: bool
+) -> None:
+    moved = pod("web", "new")
+    moved["metadata"]["creationTimestamp"] = at("-9m")
+    killed = {
+        "reason": "OOMKilled",
+        "exitCode": 137,
+        "startedAt": at("-8m"),
+        "finishedAt": at("-2m"),
+    }
+    state = {"state": {"running": {"startedAt": at("-2m")}}, "lastState": {"terminated": killed}}
+    moved["status"]["containerStatuses"] = [{"name": "web", "restartCount": 1, **state}]
+    rules = policy("00:00-06:00", safety={"recoveryTimeout": timeout})
+    world = (rules, verifying(), A, pod("web", "old"), moved)
+    (verification,) = status(*world)["verifications"]
+    assert bool(verification["awaitedWorkloads"]) is is_awaited
+
+
 def test_the_status_shows_how_long_a_canary_still_soaks() -> None:
     soaking = verifying(canary=True, recovered=NOW - 2 * MINUTE)
     world = (two_lanes(), soaking, A, pod("web", "old"), pod("web", "new"))

@@ -31,6 +31,7 @@ RECORDS = (
     names.VERIFICATION_FAILED,
     names.UNRECOVERED,
     names.DRIFT_PROBE,
+    names.REPAIR,
 )
 PROGRESS = (
     "workloads",
@@ -38,7 +39,6 @@ PROGRESS = (
     "recovered",
     "waiting",
     "node_failed",
-    "trial",
     "failing",
     "faulty",
     "ended",
@@ -73,7 +73,7 @@ def syncs_to_strike() -> dict[Journey, list[Passed]]:
             step, was, now = passed.decision.step, safety_state(passed.before), safety_state(after)
             kinds = tuple(point.kind for point in passed.points)
             reason = passed.decision.reason if was == now else None
-            what = (step, reason, any("trial" in each for each in was), kinds, was ^ now)
+            what = (step, reason, "repair" in was, kinds, was ^ now)
             skips = reason in HAZARD_REASONS
             matters = was != now or skips or (bool(was) and step not in WAITING)
             if kinds and (EVERY or (matters and what not in seen)):
@@ -112,7 +112,7 @@ def test_faults_strike_in_every_state_of_every_record() -> None:
         "verification-failed faulty",
         "verification-failed",
         "verification-failed node_failed",
-        "verification-failed trial faulty",
+        "repair",
         "verifying workloads waiting",
         "waiting",
         "unrecovered",

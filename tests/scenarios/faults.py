@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from simulator.cluster.controllers import kubelets, podstatus
 from simulator.verdict.queries import is_ready
 from tests.scenarios.manifests import NAMESPACE, READY_AFTER
+from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 from tests.scenarios.world import World
 
@@ -41,10 +42,14 @@ def annotate_new_nodes(world: World, annotations: Mapping[str, str | None]) -> N
     )
 
 
-def fail_pod(world: World, name: str) -> None:
+def fail_pod(world: World, name: str, since: datetime | None = None) -> None:
     """Make a running Pod fail its readiness probe from now on. A Pod that replaces it is healthy."""
     pod = world.api.patch("Pod", name, {"metadata": {"annotations": NEVER_READY}}, NAMESPACE)
-    world.api.patch("Pod", name, not_ready(pod), NAMESPACE, "status")
+    change = not_ready(pod)
+    for condition in change["status"]["conditions"]:
+        if since is not None and condition["type"] == "Ready":
+            condition["lastTransitionTime"] = stamp(since)
+    world.api.patch("Pod", name, change, NAMESPACE, "status")
     assert not is_ready(world.api.get("Pod", name, NAMESPACE))
 
 

@@ -1,14 +1,15 @@
-"""Plays the scenario of a template that fails after its rotation on the embedded cluster."""
+"""Plays the scenarios of templates that fail on the embedded cluster."""
 
 from __future__ import annotations
 
 import pytest
 
 from tests.scenarios.embedded_stage import EmbeddedStage
-from tests.scenarios.weak_image import soak_halt_and_roll_back
+from tests.scenarios.weak_image import SCENARIOS
 
 
 @pytest.mark.slow
-def test_a_weak_image_soaks_halts_and_is_rolled_back() -> None:
-    with EmbeddedStage("weak") as stage:
-        soak_halt_and_roll_back(stage)
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_failing_template(name: str) -> None:
+    with EmbeddedStage("weak") as stage, stage.probing():
+        SCENARIOS[name](stage)

@@ -1,12 +1,15 @@
-"""A new template works during its rotation and fails later. Both clusters can play this scenario."""
+"""New templates that fail, at once or after their rotations. Both clusters can play these scenarios."""
 
 from __future__ import annotations
+
+import json
+from functools import partial
 
 from hooks import names
 from simulator.cluster.objects import annotations_of, name_of
 from simulator.verdict.queries import anchors, has_condition, is_leaving, is_ready
-from tests.scenarios.apps import Apps
-from tests.scenarios.faults import annotate_new_nodes, fail_pod
+from tests.scenarios.apps import Apps, begin_apps
+from tests.scenarios.faults import PROBED_POD, annotate_new_nodes, fail_pod, set_image
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import closed_window, policy
 from tests.scenarios.stage import Stage
@@ -16,7 +19,7 @@ _REPLICAS = 3
 
 
 def soak_halt_and_roll_back(stage: Stage) -> None:
-    """One node gets the template, its Pod fails outside the windows, and one command rolls it back."""
+    """One node gets the template, two Pods fail there outside the windows, and one command rolls it back."""
     world = _three_nodes(stage)
     first = set(world.claims())
 
@@ -41,9 +44,10 @@ def soak_halt_and_roll_back(stage: Stage) -> None:
     closed = {"spec": {"maintenanceWindows": [closed_window(stage.now())]}}
     stage.api.patch("RotationPolicy", world.name, closed)
     node = name_of(world.node_of(weak))
-    # The node's other Pod stays Ready, so the halt's trial would wait for a window.
-    on_node = (name_of(pod) for pod in world.pods() if pod["spec"]["nodeName"] == node)
-    fail_pod(world, next(name for name in on_node if name.startswith(f"{world.name}-web")))
+    # A third Pod stays Ready there, so the repair would wait for a window.
+    on_node = sorted(name_of(pod) for pod in world.pods() if pod["spec"]["nodeName"] == node)
+    for name in on_node[1:]:
+        fail_pod(world, name)
     stage.wait_until("the NodePool is halted", lambda: has(names.VERIFICATION_FAILED))
 
     annotate_new_nodes(world, {_RELEASE: "good"})
@@ -56,17 +60,92 @@ def soak_halt_and_roll_back(stage: Stage) -> None:
     stage.wait_until("the halt is over", lambda: not has(names.VERIFICATION_FAILED))
     stage.wait_until("the request is removed", lambda: not has(names.ROTATE_NOW))
     assert len(first.intersection(world.claims())) == _REPLICAS - 1
-    assert sum(is_ready(pod) and not is_leaving(pod) for pod in world.pods()) == 2 * _REPLICAS
+    assert sum(is_ready(pod) and not is_leaving(pod) for pod in world.pods()) == 3 * _REPLICAS
+
+
+def pin_and_repair(stage: Stage) -> None:
+    """All nodes get the template, an app goes down outside the windows, and taking it back is enough."""
+    world = _three_nodes(stage)
+    first = set(world.claims())
+    annotate_new_nodes(world, {_RELEASE: "weak"})
+    _await_drifted(stage, world, first)
+    rules = policy(world.name, safety={"canarySoak": "0s", "recoveryTimeout": "30s"})
+    drift = {"soak": "15s", "repairOutsideWindows": True}
+    rules["spec"] |= {"strategy": "MoveFirst", "rotateDrifted": True, "drift": drift}
+    stage.api.apply_objects(rules)
+
+    def has_replaced(claims: set[str]) -> bool:
+        return claims.isdisjoint(world.claims()) and not anchors(world.pool())
+
+    for count in range(1, _REPLICAS + 1):
+        stage.wait_until("a node is rotated", partial(_are_gone, world, first, count))
+    stage.wait_until("the rollout is over", partial(has_replaced, first))
+    closed = {"spec": {"maintenanceWindows": [closed_window(stage.now())]}}
+    stage.api.patch("RotationPolicy", world.name, closed)
+    weak = set(world.claims())
+    # A Pod that is unready within seconds of its start has never worked.
+    stage.pause(15)
+    for pod in world.pods():
+        if name_of(pod).startswith(f"{world.name}-web"):
+            fail_pod(world, name_of(pod), since=stage.now())
+    stage.pause(35)
+    assert not anchors(world.pool()), "A failure without a change has opened a window."
+
+    annotate_new_nodes(world, {_RELEASE: "good"})
+    for count in range(1, _REPLICAS + 1):
+        stage.wait_until("a node is repaired", partial(_are_gone, world, weak, count))
+    stage.wait_until("the repair is over", partial(has_replaced, weak))
+    stage.wait_until("its record is gone", lambda: names.REPAIR not in annotations_of(world.pool()))
+    stage.wait_until(
+        "all Pods are Ready", lambda: sum(map(is_ready, world.pods())) == 3 * _REPLICAS
+    )
+
+
+def _are_gone(world: Apps, claims: set[str], count: int) -> bool:
+    return len(claims.difference(world.claims())) >= count
+
+
+def request_meets_a_bad_image(stage: Stage) -> None:
+    """``rotate --now`` moves a Pod onto a bad template. After the returns, no further node is launched."""
+    driver = begin_apps(stage, (1, 1), Shape(grace="2m", pod_annotations=PROBED_POD))
+    world = driver.world
+    first = set(world.claims())
+    set_image(world, "never")
+    _await_drifted(stage, world, first)
+    rules = policy(world.name, safety={"canarySoak": "0s", "recoveryTimeout": "20s"})
+    rules["spec"]["surge"] |= {"readyTimeout": "30s", "retryBackoff": "10s"}
+    rules["spec"] |= {"strategy": "MoveFirst", "maintenanceWindows": [closed_window(stage.now())]}
+    stage.api.apply_objects(rules)
+    stage.wait_until(
+        "the policy is in use", lambda: names.MOVE_CHECK in annotations_of(world.pool())
+    )
+    ran = stage.command("rotate", world.name, "--drifted", "--now", "--yes")
+    assert ran.status == 0, ran.output
+
+    def have_returned(count: int) -> bool:
+        record = json.loads(annotations_of(world.pool()).get(names.RETURNS, '{"moves": []}'))
+        return len(record["moves"]) >= count
+
+    for count in (1, 2):
+        stage.wait_until("a move has gone back", partial(have_returned, count))
+    stage.wait_until("the successors are gone", lambda: set(world.claims()) == first)
+    # This is long enough for the back-off, after which a node could look for a newer image.
+    seen = len(stage.changes)
+    stage.pause(60)
+    launched = (each for each in stage.changes[seen:] if each.kind == "NodeClaim")
+    assert {each.name for each in launched if each.name.startswith(world.name)} <= first
+    assert all(map(is_ready, world.pods()))
 
 
 def _three_nodes(stage: Stage) -> Apps:
-    """Create three nodes, each with one Pod of each of two Deployments."""
+    """Create three nodes, each with one Pod of each of three Deployments."""
     pool = node_pool(stage.name, Shape())
     pool["spec"]["template"].setdefault("metadata", {})["annotations"] = {_RELEASE: "good"}
     stage.api.apply_objects(node_class(stage.name), pool)
     world = Apps(stage, stage.name)
     world.lodge("web", "2500m", _REPLICAS)
-    world.lodge("side", "1000m", _REPLICAS)
+    world.lodge("side", "800m", _REPLICAS)
+    world.lodge("extra", "400m", _REPLICAS)
     return world
 
 
@@ -75,3 +154,10 @@ def _await_drifted(stage: Stage, world: Apps, claims: set[str]) -> None:
         return {each for each in world.claims() if has_condition(world.claim(each), "Drifted")}
 
     stage.wait_until("Karpenter has marked the outdated nodes", lambda: drifted() == claims)
+
+
+SCENARIOS = {
+    "rollback": soak_halt_and_roll_back,
+    "repair": pin_and_repair,
+    "request": request_meets_a_bad_image,
+}

@@ -88,12 +88,12 @@ def _awaits(name: str, completed: str, **record: Any) -> Beginning:
     return _verifying(name, _with_due(_one_surge(), "third"), completed, record)
 
 
-def _trial() -> Beginning:
+def _repair() -> Beginning:
     """Return a beginning in which a canary is about to fail, and the image has changed again since."""
     world = _with_due(_one_surge(), "third")
     set_drifted(scene.named(world.claims, "new"), scene.DELETED)
     # The healthy node is due, so only the halt keeps it from being rotated.
-    return _verifying("the trial of a halt", world, TIMED_OUT, CANARY)
+    return _verifying("the repair of a halt", world, TIMED_OUT, CANARY)
 
 
 def _blocked_drain() -> Beginning:
@@ -162,7 +162,7 @@ def safety_beginnings() -> tuple[Beginning, ...]:
         _awaits("a lane awaits recovery", scene.DELETED),
         _awaits("a workload is broken", TIMED_OUT),
         _awaits("a workload is slow", TIMED_OUT, startups=[["ReplicaSet default/cart", 600]]),
-        _trial(),
+        _repair(),
         _blocked_drain(),
         _busy(),
         _last_window("a lasting blocker", DUE),

@@ -53,13 +53,13 @@ def must_stay_closed(state: State, pool: Thing, host: Thing) -> bool:
 
 def deleted(state: State, pool: Thing, claim: Thing, lane: str) -> State:
     """Judge the delete of a rotated NodeClaim, and return the state that remembers the evicted Pods."""
-    is_trial = claim.name == FAILED_SUCCESSOR
-    expect(holds=is_trial or not is_halted(pool), promise="halt: deleted in a halted pool")
+    is_repair = claim.name == FAILED_SUCCESSOR
+    expect(holds=is_repair or not is_halted(pool), promise="halt: deleted in a halted pool")
     kills = any(node_of(pod) == claim.obj["status"]["nodeName"] for pod in state.jobs)
     expect(holds=not kills, promise="jobs: drained a Job before its last chance")
     created = claim.obj["metadata"]["creationTimestamp"]
     is_due = created < YOUNG or _condition(claim, "Drifted").get("status") == "True"
-    expect(holds=is_due or is_trial, promise="drift: deleted a node that is no longer due")
+    expect(holds=is_due or is_repair, promise="drift: deleted a node that is no longer due")
     here = [pod for pod in state.apps if node_of(pod) == claim.obj["status"]["nodeName"]]
     # No workload has more than two Pods, so the drain would leave none of them Ready.
     siblings = (other for pod in here if is_ready(pod.obj) for other in _replicas(state, pod))
@@ -157,11 +157,16 @@ def synced(state: State, new: State) -> None:
     }
     blamed = set(now.get("faulty", ())) - set(was.get("faulty", ()))
     expect(holds=blamed <= failing, promise="halt: closes a healthy node")
-    if now.get("trial") not in {None, was.get("trial")}:
-        claim = find(state.claims, now["trial"])
-        broken = any(node_of(pod) == f"node-{now['trial']}" for pod in unready(state))
+    for name in _broken_nodes(new) - _broken_nodes(state):
+        claim = find(state.claims, name)
+        broken = any(node_of(pod) == f"node-{name}" for pod in unready(state))
         outdated = claim is not None and _condition(claim, "Drifted").get("status") == "True"
-        expect(holds=broken and outdated, promise="halt: a trial of a healthy or current node")
+        expect(holds=broken and outdated, promise="repair: of a healthy or current node")
+
+
+def _broken_nodes(state: State) -> set[str]:
+    record = None if state.pool is None else state.pool.note(names.REPAIR)
+    return set(json.loads(record)["broken"]) if record else set()
 
 
 def patched(state: State, host: Thing) -> None:

@@ -39,7 +39,7 @@ DISTURBANCES = {
     "a lane awaits recovery": 1, "drift": 1, "the last chance": 1, "a degraded workload": 1,
     "a verification times out": 0, "two lanes, a new image": 0,
     "a Job is running": 1, "a blocker that may end": 1, "a lasting blocker": 1,
-    "the trial of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
+    "the repair of a halt": 0, "a drain only waits": 0, "a workload is slow": 1,
     "a workload is broken": 1, "a move is decided": 1, "a scout is late": 1,
     "a scout is starting": 1, "a restart is late": 1, "a surge is decided": 1,
     "a scout is failing": 1, "a canary soaks": 1,
@@ -189,7 +189,7 @@ def test_on_its_last_chance_a_node_is_drained_although_its_workload_is_degraded(
         ("a workload is broken", ["third"]),
         ("a workload is slow", ["third"]),
         ("a drain only waits", ["old", "third"]),
-        ("the trial of a halt", ["new"]),
+        ("the repair of a halt", ["new"]),
     ],
 )
 def test_which_nodes_are_rotated_while_no_pod_moves_or_starts(

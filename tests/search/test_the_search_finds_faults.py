@@ -23,6 +23,7 @@ from hooks.rotation.checks.lasting import LASTING
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.model.writes import ClaimGuard, PodToEvict, UnprotectNode
 from hooks.rotation.move import guard as eviction
 from hooks.rotation.move import pace
@@ -32,7 +33,7 @@ from hooks.rotation.state import closed_nodes
 from hooks.rotation.state.node_marks import NodeChange
 from hooks.rotation.steps import blocked_drain, finish, move, placeholder, way_back
 from hooks.rotation.upkeep import closed_nodes as closing
-from hooks.rotation.upkeep import halt, setbacks
+from hooks.rotation.upkeep import halt, repair, setbacks
 from hooks.rotation.upkeep.verify import context as verify
 from hooks.sync import deciding
 from tests.search import passes, stop_judge
@@ -61,6 +62,9 @@ def _forget() -> Iterator[None]:
 
 def _none(*_any: object, **_more: object) -> None:
     return None
+
+
+NEEDLESS_REPAIR = Repairs(FAR_FUTURE, FAR_FUTURE, frozenset(), frozenset({"new"}))
 
 
 def _yes(*_any: object, **_more: object) -> bool:
@@ -174,12 +178,18 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
         ((setbacks, "counts_as_failure", _yes),),
     ),
     "halt: ended while a workload was down": (
-        "the trial of a halt",
+        "the repair of a halt",
         ((halt, "_evidence_of_recovery", lambda *_: "the template has changed"),),
     ),
-    "halt: a trial of a healthy or current node": (
+    "repair: of a healthy or current node": (
         "a verification times out",
-        ((halt, "_choose_trial", lambda *_: "new"),),
+        (
+            (
+                repair,
+                "_wanted",
+                lambda *_, **__: NEEDLESS_REPAIR,
+            ),
+        ),
     ),
     "health: forced a blocker that may end": (
         "a blocker that may end",

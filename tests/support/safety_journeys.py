@@ -174,9 +174,9 @@ def is_verified(stage: Stage) -> bool:
     return '"workloads"' not in stage.notes().get(names.VERIFYING, "")
 
 
-def has_no_trial(stage: Stage) -> bool:
-    """Return whether the NodePool's halt names no trial."""
-    return '"trial"' not in stage.notes()[names.VERIFICATION_FAILED]
+def has_no_repair(stage: Stage) -> bool:
+    """Return whether the NodePool names no broken node."""
+    return names.REPAIR not in stage.notes()
 
 
 def pods_start(*, wanted: bool) -> Callable[[Run], None]:
@@ -286,14 +286,16 @@ SAFETY_JOURNEYS: Final[dict[Journey, tuple[str, ...]]] = {
         (*BREAK_PODS, *on(closes(1), pods_start(wanted=True))),
     ): (COMPLETED, FAILED, HALTED, RESUMED),
     Journey(
-        "the first trial fails, and the second ends the halt",
+        "the first repair fails, and the second ends the halt",
         one_canary,
         (
             *BREAK_PODS,
             *on(HALT_IS_REPORTED, change_template),
             *on(rotated("new"), wait(2)),
-            *on(has_no_trial, change_template),
+            *on(has_no_repair, change_template),
             *on(rotated("new-1"), pods_start(wanted=True)),
+            # The repair of a young node is also a probe for a drift loop.
+            *on(announced(RESUMED), wait(16)),
         ),
     ): (COMPLETED, FAILED, HALTED, COMPLETED, COMPLETED, RESUMED),
     Journey(

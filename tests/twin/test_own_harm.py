@@ -5,15 +5,15 @@ There is a window every night from 01:00 to 05:00, and the set-up is the recomme
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
 from simulator.cluster.objects import name_of
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import App
-from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY
+from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival
 from tests.twin.measures import outages
 from tests.twin.playing import play
 from tests.twin.situations import NEVER, app, recommended, singles
@@ -89,15 +89,20 @@ def test_the_drift_deadline_forces_no_member_that_would_not_be_recreated(
     assert "will not force the drain" in warnings[-1]
 
 
-def test_a_request_is_the_last_chance_of_a_deployment_with_a_lock() -> None:
+@pytest.mark.parametrize("others", [1, 3], ids=["one node", "three nodes"])
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_a_request_is_the_last_chance_of_a_deployment_with_a_lock(others: int, kind: str) -> None:
+    situation = partial(catalogue.single, kind=kind)
     cluster = recommended(
-        app(catalogue.single),
-        app(ordinary.locking, 15 * HOUR),
+        *(Arrival(f"single-{n}", situation, 14 * HOUR + 10 * n * MINUTE) for n in range(others)),
+        app(ordinary.locking, 14 * HOUR + 5 * MINUTE),
         app(incidents.new_image, DAY + 10 * HOUR),
         app(rotate_now, REQUESTED),
-        until=REQUESTED + 2 * HOUR,
+        until=REQUESTED + 3 * HOUR,
     )
-    run = play(replace(cluster, consolidation="WhenEmpty"))
-    images = [claim["status"]["imageID"] for claim in run.before("NodeClaim", cluster.end)]
-    assert images == ["new-image"]
-    assert len(run.messages("PodStopsFirst")) == 1
+    run = play(cluster)
+    images = {claim["status"]["imageID"] for claim in run.before("NodeClaim", cluster.end)}
+    # Only an outage of the StatefulSet could show that the image works, and that the lock is to blame.
+    has_evidence = others > 1 or kind == "Deployment"
+    assert images == {"new-image" if has_evidence else "first"}
+    assert len(run.messages("PodStopsFirst")) == has_evidence

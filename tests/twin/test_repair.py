@@ -15,7 +15,7 @@ import pytest
 from hooks.names import FREEZE, ROTATION_STARTED
 from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
 from simulator.cluster.controllers.podstatus import oom_killed, unready
-from simulator.cluster.objects import Obj, name_of, namespace_of
+from simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
 from tests.scenarios.policies import stamp
 from tests.twin import catalogue, incidents, ordinary
 from tests.twin.apps import LARGE, SMALL, App, annotated
@@ -36,24 +36,22 @@ NO_OPT_IN = {"soak": "20h"}
 def fail_under_load(it: App, apps: Collection[str] = (), *, crashes: bool = False) -> None:
     """From now on, the Pods of ``apps``, or all, fail on the weak image."""
 
-    def fail(pod: Obj) -> None:
+    def is_next(pod: Obj) -> bool:
+        if not is_service(pod) or not node_of(pod) or (apps and namespace_of(pod) not in apps):
+            return False
+        if {OOM_AFTER, READY_AFTER} & annotations_of(pod).keys():
+            return False
         states = (claim.get("status", {}) for claim in it.api.find("NodeClaim"))
-        weak = {each.get("nodeName") for each in states if each.get("imageID") == "weak"}
-        if not is_service(pod) or node_of(pod) not in weak:
-            return
-        if apps and namespace_of(pod) not in apps:
-            return
-        it.annotate(pod, *((OOM_AFTER, "2m") if crashes else (READY_AFTER, "never")))
-        if is_serving(pod):
-            it.change_status(pod, oom_killed if crashes else unready)
+        return any((e.get("nodeName"), e.get("imageID")) == (node_of(pod), "weak") for e in states)
 
-    def look() -> None:
-        for pod in it.api.find("Pod"):
-            if not {OOM_AFTER, READY_AFTER} & pod["metadata"].get("annotations", {}).keys():
-                fail(pod)
-        it.after(MINUTE, look)
+    def fail() -> None:
+        for pod in filter(is_next, it.api.find("Pod")):
+            it.annotate(pod, *((OOM_AFTER, "2m") if crashes else (READY_AFTER, "never")))
+            if is_serving(pod):
+                it.change_status(pod, oom_killed if crashes else unready)
+        it.when(is_next, timedelta(0), fail)
 
-    look()
+    fail()
 
 
 def set_image(it: App, image: str = "first") -> None:

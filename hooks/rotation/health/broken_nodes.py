@@ -106,7 +106,7 @@ class NodeExaminer:
     def _counts(self, failure: _Failure, *, several: bool) -> bool:
         """Return whether the node is to blame. ``several`` is whether two workloads have stopped working."""
         claim = failure.claim
-        if self._is_blamed(claim):
+        if self._is_blamed(claim) or self._has_caused_a_return(failure):
             return True
         if not self._has_led_to_the_change(failure) or self._fails_on_another_image(failure):
             return False
@@ -139,6 +139,15 @@ class NodeExaminer:
             return True
         against = returns_against_the_revision(self._obs.pool.returns)
         return any(each.revision == claim.revision for each in against)
+
+    def _has_caused_a_return(self, failure: _Failure) -> bool:
+        """Return whether the Pod is one that a move has put on this node, and could not send back."""
+        for entry in self._obs.pool.returns.moves:
+            blamed = (e.workload for e in entry.failures if e.points_to is Cause.REVISION)
+            is_blamed = any(each and each.identity == failure.workload.identity for each in blamed)
+            if is_blamed and entry.successor == failure.claim.node_name:
+                return True
+        return False
 
     def _has_led_to_the_change(self, failure: _Failure) -> bool:
         """Return whether the workload began to fail shortly before the node became Drifted.

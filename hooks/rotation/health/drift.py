@@ -65,9 +65,13 @@ def next_node_differs(
     if any(is_outdated(obs, claim, record) for claim in failed):
         return True
     current = [c for c in obs.claims if c.registered and not c.drifted and not c.deleting]
-    # After a pin, the old nodes are no longer Drifted.
+    # After a pin, the old nodes are no longer Drifted. If the successor always was, they never were.
     old = (claim for claim in current if claim.created < record.started)
-    if record.changes_revision and any(claim.revision == record.old for claim in old):
+    if (
+        record.changes_revision
+        and not record.drifted
+        and any(c.revision == record.old for c in old)
+    ):
         return True
     if failed or record.new is None:
         return False

@@ -7,6 +7,7 @@ node could never be rotated. The move then undoes the restart, and evicts the Po
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -82,6 +83,21 @@ def may_lack_a_lock(workload: Progress) -> bool:
     if not _is_waiting_for_restart(workload) or not workload.returnable:
         return False
     return all(each.sign is Sign.NOT_READY and not each.pod.restarts for each in workload.unhealthy)
+
+
+def with_second_scout(read: Sequence[Progress], outcomes: list[Progress]) -> list[Progress]:
+    """Return the ``outcomes``, unless another workload can still show whether the only late Pod has a lock.
+
+    That Pod is then set aside, and has not failed yet. ``read`` are the workloads without their outcomes.
+    """
+    late = [index for index, each in enumerate(outcomes) if each.record.failed_at is not None]
+    if len(late) != 1 or not may_lack_a_lock(read[late[0]]):
+        return outcomes
+    others = [*outcomes[: late[0]], *outcomes[late[0] + 1 :]]
+    # An outage is too high a price for the answer.
+    if all(each.is_done or each.record.stake >= Stake.OUTAGE for each in others):
+        return outcomes
+    return [*others[: late[0]], replace(read[late[0]], is_set_aside=True), *others[late[0] :]]
 
 
 def _is_waiting_for_restart(workload: Progress) -> bool:

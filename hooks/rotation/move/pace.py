@@ -33,6 +33,10 @@ class Turn:
     count: int
 
 
+def _in_line(workloads: Sequence[Progress]) -> list[Progress]:
+    return [each for each in workloads if not each.is_set_aside]
+
+
 def has_scout_arrived(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether a moved Pod is healthy on the successor."""
     return any(v.pod.node_name == move.successor for each in workloads for v in each.healthy)
@@ -48,7 +52,7 @@ def is_scouting(move: MoveState, workloads: Sequence[Progress]) -> bool:
 
 def is_scout_starting(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether the other Pods wait for a scout that has been scheduled on the successor."""
-    awaited = (verdict.pod for each in workloads if each.outstanding for verdict in each.unhealthy)
+    awaited = (v.pod for each in _in_line(workloads) if each.outstanding for v in each.unhealthy)
     is_there = any(pod.node_name == move.successor for pod in awaited)
     has_followers = any(each.to_move and not each.is_restarted for each in workloads)
     return is_there and has_followers and is_scouting(move, workloads)
@@ -56,7 +60,7 @@ def is_scout_starting(move: MoveState, workloads: Sequence[Progress]) -> bool:
 
 def is_successor_in_doubt(move: MoveState, workloads: Sequence[Progress]) -> bool:
     """Return whether no further Pod should get to the successor until an awaited one is healthy there."""
-    awaited = (verdict for each in workloads if each.outstanding for verdict in each.unhealthy)
+    awaited = (v for each in _in_line(workloads) if each.outstanding for v in each.unhealthy)
     there = [verdict for verdict in awaited if verdict.pod.node_name == move.successor]
     if has_scout_arrived(move, workloads):
         return any(each.is_failing and each.cause is not Cause.WORKLOAD for each in there)
@@ -69,6 +73,7 @@ def next_turns(
     """Return the workloads that may lose Pods now. ``patience`` is ``recoveryTimeout``."""
     if is_successor_in_doubt(move, workloads):
         return []
+    workloads = _in_line(workloads)
     waiting = _earliest_stage(move, workloads, patience, now)
     if is_scouting(move, workloads) or any(_goes_alone(move, workloads, each) for each in waiting):
         return [] if any(each.outstanding for each in workloads) else _scouts(waiting, now)

@@ -59,6 +59,8 @@ class Progress:
     """Whether the graceful drain is replacing a Pod on the old node with a rollout."""
     is_given_up: bool = False
     """Whether the stored record says so. The delete guard knows only the stored record."""
+    is_set_aside: bool = False
+    """Whether the other workloads do not wait for this one, because it may only lack a lock."""
 
     @property
     def healthy(self) -> list[Verdict]:

@@ -134,8 +134,21 @@ class Timetable:
         is_owed = bool(wait.returns) and wait.returns[-1].at < overdue
         if is_owed and wait.points_to is not Cause.REVISION:
             limit = min(limit, overdue)
+        if self._may_break_a_lock(claim, wait):
+            limit = ALWAYS
         wait = self._ended_by_look_for_newer_image(claim, wait)
         return replace(wait, until=min(wait.until, max(wait.earliest, limit)))
+
+    def _may_break_a_lock(self, claim: Claim, wait: Wait) -> bool:
+        """Return whether a request owes the node a second attempt, in which a Pod with a lock stops first."""
+        for request in self.pool.requests:
+            during = [each for each in wait.returns if each.at >= request.since]
+            if claim.name not in request.claims or len(during) != 1:
+                continue
+            # Since then, another rotation has shown that the new nodes work.
+            if during[0] not in self.pool.returns_in_a_row and during[0].failures:
+                return all(each.may_lack_a_lock for each in during[0].failures)
+        return False
 
     def _ended_by_look_for_newer_image(self, claim: Claim, wait: Wait) -> Wait:
         """Return the wait so that it ends when the node launches a successor to look for a newer image.

@@ -51,7 +51,7 @@ from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
 from hooks.rotation.upkeep.drift import begin_drift_probe
-from hooks.rotation.upkeep.repair import repair_changes
+from hooks.rotation.upkeep.repair import current_repairs, store_repairs
 
 _REPAIRS_FIRST: Final = "The rotation starts in a moment, unless a broken node has to go first"
 
@@ -102,9 +102,10 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     claim = candidate.claim
     mode = candidate.mode
     # A broken node must go first, and a node whose Pods have recovered must not go at all.
-    if changes := repair_changes(view, claim.name):
+    repairs = current_repairs(view, claim.name)
+    if view.pool.broken_nodes != (frozenset() if repairs is None else repairs.broken):
         blocker = polled(Reason.OTHER_SURGES_FIRST, view.now + SHORT_RESYNC_DELAY, _REPAIRS_FIRST)
-        return replace(_idle(view, blocker, selection), annotations=changes)
+        return replace(_idle(view, blocker, selection), annotations=store_repairs(view, repairs))
     if turn := fresh_drift_blocker(candidate) or turn_blocker(
         view.obs, view.reader, selection.workloads
     ):
@@ -118,7 +119,8 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
         claim=claim.name,
         annotations=record_rotation_start(view.lane, claim, mode, view.now)
         | reserve_workloads(view.lane, selection.workloads)
-        | _record_circumstances(view, candidate, selection),
+        | _record_circumstances(view, candidate, selection)
+        | store_repairs(view, repairs),
         reports=_skipped_node_lines(selection),
         events=_skipped_node_events(view, selection),
         census=selection.census,

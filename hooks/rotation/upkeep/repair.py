@@ -38,25 +38,32 @@ MAX_EXAMINED: Final = 20
 def review_repairs(view: View, decision: Decision) -> Upkeep:
     """Return the change of the ``repair`` annotation, or the Event that reports the stored repairs."""
     # A rotation needs the time of the sync. The next one does not start before the record is up to date.
-    changes = repair_changes(view, reads=decision.step is Step.IDLE)
+    current = current_repairs(view, searches=decision.step is Step.IDLE)
+    changes = store_repairs(view, current)
     return Upkeep(changes) if changes else Upkeep(events=_events(view))
 
 
-def repair_changes(view: View, selected: str = "", *, reads: bool = True) -> dict[str, str | None]:
-    """Return the change that brings the annotation up to date. The ``selected`` NodeClaim is read again."""
+def current_repairs(view: View, selected: str = "", *, searches: bool = True) -> Repairs | None:
+    """Return what the annotation should be.
+
+    The broken nodes that are ``selected`` or await a successor are always read again.
+    """
     policy = view.governance.policy
     stored = view.pool.repairs
-    # A typing error in the policy must not lose the evidence.
-    if policy is None and view.governance.names:
-        return {}
-    wanted = None if policy is None else _wanted(view, policy, selected, reads=reads)
-    if wanted == view.pool.repair:
-        return {}
+    if policy is None:
+        # A typing error in the policy must not lose the evidence.
+        return stored if view.governance.names else None
+    wanted = _wanted(view, policy, selected, searches=searches)
     if wanted is None and stored is not None and _delays_retries(view, stored):
-        wanted = replace(stored, claims=frozenset(), broken=frozenset())
-        if wanted == stored:
-            return {}
-    return {names.REPAIR: None if wanted is None else to_annotation(wanted)}
+        return replace(stored, claims=frozenset(), broken=frozenset())
+    return wanted
+
+
+def store_repairs(view: View, current: Repairs | None) -> dict[str, str | None]:
+    """Return the change that gives the annotation this value, if it has another one."""
+    if current == view.pool.repair:
+        return {}
+    return {names.REPAIR: None if current is None else to_annotation(current)}
 
 
 def _delays_retries(view: View, stored: Repairs) -> bool:
@@ -65,15 +72,19 @@ def _delays_retries(view: View, stored: Repairs) -> bool:
     return is_open and any(each.at >= stored.since for each in view.pool.returns.moves)
 
 
-def _wanted(view: View, policy: Policy, selected: str, *, reads: bool) -> Repairs | None:
+def _wanted(view: View, policy: Policy, selected: str, *, searches: bool) -> Repairs | None:
     pool = view.pool
     halt = halt_of(pool, policy)
     eligible = _eligible(view, policy, halt)
-    rotating = pool.broken_nodes & {lane.anchor or "" for lane in pool.active_lanes}
-    broken = rotating | (pool.broken_nodes & {claim.name for claim in eligible})
+    # The drain removes the broken Pods, which must not take the repair away again.
+    draining = pool.broken_nodes & {e.anchor for e in pool.active_lanes if e.delete_decided}
+    eligible = [claim for claim in eligible if claim.name not in draining]
+    known = [claim for claim in eligible if claim.name in pool.broken_nodes]
+    broken = draining | {claim.name for claim in known}
     urgent: set[str] = set()
-    idle = [claim for claim in eligible if claim.name not in rotating]
-    examined = _to_examine(view, policy, halt, idle, selected) if reads else []
+    examined = _to_examine(view, policy, halt, eligible) if searches else []
+    next_ones = {selected, *(lane.anchor for lane in pool.active_lanes)}
+    examined += [claim for claim in known if claim.name in next_ones and claim not in examined]
     try:
         found = NodeExaminer(view.failures_reader, view.obs, policy.safety, halt).broken_nodes(
             examined, pool.broken_nodes
@@ -124,7 +135,7 @@ def _eligible(view: View, policy: Policy, halt: FailedRotations | None) -> list[
 
 
 def _to_examine(
-    view: View, policy: Policy, halt: FailedRotations | None, claims: Sequence[Claim], selected: str
+    view: View, policy: Policy, halt: FailedRotations | None, claims: Sequence[Claim]
 ) -> list[Claim]:
     """Return a bounded number of the nodes that are known to be broken, or that may be."""
     known = [claim for claim in claims if claim.name in view.pool.broken_nodes]
@@ -140,7 +151,6 @@ def _to_examine(
         elif claim.drifted_at is not None and claim.drifted_at >= span:
             fresh.append(claim)
     chosen = _this_minutes_share(view, [*known, *suspects])
-    chosen += (claim for claim in known if claim.name == selected and claim not in chosen)
     # Karpenter marks the nodes one by one, and each causes a sync. Their Pods are weighed together.
     share = _this_minutes_share(view, fresh)
     if any(_key(claim) not in view.obs.examined for claim in share):

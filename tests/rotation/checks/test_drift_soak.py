@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any
@@ -9,17 +10,20 @@ from typing import Any
 import pytest
 
 from hooks.rotation.checks.candidate import Situation
+from hooks.rotation.checks.drift_soak import read_soak_starts
 from hooks.rotation.checks.node_checks import new_revision_has_soaked
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.lane import Mode
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim, Node
-from hooks.rotation.model.policy import Policy, Window
+from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Exclusion, Policy, Window
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import FailedRotations, Revision, VerificationRecord
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.model.urgent import UrgentRequest
-from tests.rotation.health.objects import NOW
+from tests.rotation.health.objects import NOW, reader_of
+from tests.rotation.health.test_broken_nodes import stopped
 from tests.support.lanes import with_lane
 from tests.support.observations import observed
 
@@ -106,15 +110,32 @@ def test_short_lived_new_nodes_do_not_stall_the_rollout() -> None:
     assert blocker_of(*drifted(3), FIRST, pool=rested) is None
 
 
-def test_the_drift_deadline_and_the_age_end_the_wait() -> None:
-    soon = blocker_of(*drifted(3), FIRST, policy=replace(POLICY, drift_deadline=6 * HOUR))
-    assert soon is not None
-    assert soon.until == NOW + HOUR
-    assert not blocker_of(*drifted(3), FIRST, policy=replace(POLICY, drift_deadline=5 * HOUR))
+def test_the_age_ends_the_wait() -> None:
     assert not blocker_of(*drifted(3), FIRST, policy=replace(POLICY, age_threshold=90 * HOUR))
 
 
-def test_a_trial_an_early_rotation_and_only_an_urgent_request_need_no_soak() -> None:
+def overdue(*others: Claim, policy: Policy = POLICY, pods: Sequence[Pod] = ()) -> bool:
+    """Return whether a node that has passed its drift deadline still waits for the soak."""
+    old = node("old", 200 * HOUR, "old", drifted=True, drifted_at=NOW - 130 * HOUR)
+    policy = replace(policy, drift_deadline=120 * HOUR)
+    obs = observed(NOW, POOL, (policy,), (old, FIRST, *others))
+    starts = read_soak_starts(reader_of(*pods), obs, policy)
+    situation = Situation(obs, policy).with_soak_starts(starts)
+    return new_revision_has_soaked(situation, old) is not None
+
+
+def test_the_drift_deadline_ends_only_a_soak_that_newer_images_have_overtaken() -> None:
+    last_night = node("earlier", 42 * HOUR, "earlier", drifted=True, drifted_at=NOW - 5 * HOUR)
+    assert overdue()
+    assert not overdue(last_night)
+    assert overdue(replace(last_night, created=NOW - 30 * HOUR)), "Karpenter has added it by day"
+    assert overdue(
+        last_night, policy=replace(POLICY, exclusions=(Exclusion(NOW - 99 * HOUR, NOW),))
+    )
+    assert overdue(last_night, pods=[stopped("db-0", node="earlier")])
+
+
+def test_a_repair_an_early_rotation_and_only_an_urgent_request_need_no_soak() -> None:
     halt = FailedRotations(1, NOW, VerificationRecord("gone", NOW), trial="old-0")
     assert not blocker_of(*drifted(3), FIRST, pool=replace(POOL, failures=halt))
     early = with_lane(POOL, anchor="old-0")

@@ -58,6 +58,15 @@ def test_only_the_requested_nodes_need_no_window() -> None:
     assert why_not(obs_of(URGENT, replace(OLD, name="other"))) is Reason.OUTSIDE_WINDOW
 
 
+def test_only_a_rotation_in_progress_gets_an_hour_beyond_the_request() -> None:
+    waiting = replace(POOL, rotate_now=EXPIRED)
+    rotating = with_lane(waiting, anchor="old")
+    assert waiting.is_urgent("old", NOW - HOUR)
+    assert not waiting.is_urgent("old", NOW)
+    assert rotating.is_urgent("old", NOW + HOUR / 2)
+    assert not rotating.is_urgent("old", NOW + HOUR)
+
+
 @pytest.mark.parametrize(("reason", "shut"), [e for e in SHUT if e[0] is not Reason.OUTSIDE_WINDOW])
 def test_every_other_check_of_the_nodepool_still_applies(reason: Reason, shut: Change) -> None:
     assert why_not(shut(obs_of(URGENT))) is reason

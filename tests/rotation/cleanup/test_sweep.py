@@ -133,6 +133,7 @@ def test_uninstalling_takes_every_key_of_ours_and_leaves_the_operators_freeze() 
             "last-failure-at",
             "due-before",
             "rotate-now",
+            "repair",
             "renewed-before",
             "awaited",
             "moving",

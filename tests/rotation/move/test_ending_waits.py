@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import timedelta
 from functools import partial
 
 import pytest
@@ -20,6 +20,7 @@ from tests.rotation.move.nights import (
     ZERO,
     at,
     at_the_end,
+    change_policy,
     events,
     leftovers,
     night,
@@ -104,22 +105,23 @@ def test_a_release_by_day_prevents_the_page_that_would_begin_that_evening() -> N
     assert (run.pages, traces(run)) == ([], [])
 
 
-def test_a_nodepool_that_only_waits_calls_no_api_between_the_windows(
+def test_a_nodepool_that_only_waits_reads_only_its_failed_workload_between_the_windows(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    calls: list[datetime] = []
+    calls: list[transport.Request] = []
     call_api = TwinStage.call_api
 
     def counted(stage: TwinStage, request: transport.Request) -> transport.Response:
         # The history has its own heartbeat.
-        if "/nodeinventories" not in request.url:
-            calls.append(stage.now())
+        if "/nodeinventories" not in request.url and stage.now() > OPENS + 5 * HOUR:
+            calls.append(request)
         return call_api(stage, request)
 
     monkeypatch.setattr(TwinStage, "call_api", counted)
     run = night(service("app"), without_image("app"), like=LONG_LIVED, until=DAY)
     assert "NodePool" in traces(run)
-    assert OPENS < max(calls) < OPENS + 5 * HOUR
+    assert {each.method for each in calls} == {"GET"}
+    assert [each.url for each in calls if "/namespaces/app/" not in each.url] == []
 
 
 def test_a_release_also_ends_the_wait_after_a_return_that_has_closed_its_successor() -> None:
@@ -273,6 +275,8 @@ def test_another_image_does_not_end_the_page_for_a_workload_that_is_still_down(i
     # This PDB keeps the failed Pod from going back.
     database = service("db", kind="StatefulSet", pdb={"maxUnavailable": 1})
     bad = at(20 * MINUTE, faults.bad_image, lasts=99 * DAY)
-    run = night(database, bad, at(6 * HOUR, set_image), like=FOR_DRIFT, until=8 * HOUR)
+    # The suspension keeps noderotation from repairing the node.
+    changes = (at(5 * HOUR, change_policy, suspend=True), at(6 * HOUR, set_image))
+    run = night(database, bad, *changes, like=FOR_DRIFT, until=8 * HOUR)
     assert seconds_down(run) > 6 * 3600
     assert has_open_page(run)

@@ -258,8 +258,8 @@ def test_the_status_of_a_halt_names_no_node_or_pod_that_is_gone() -> None:
 
 
 @pytest.mark.parametrize("is_full", [False, True])
-def test_the_status_does_not_say_to_wait_for_a_trial_that_cannot_start(*, is_full: bool) -> None:
-    record = FailedRotations(1, NOW - HOUR, ROTATION, trial="new", trial_is_harmless=True)
+def test_the_status_does_not_say_to_wait_for_a_repair_that_cannot_start(*, is_full: bool) -> None:
+    record = FailedRotations(1, NOW - HOUR, ROTATION, trial="new")
     halted = pool(marks=ours(verification_failed=to_annotation(record)), limits={"cpu": "8"})
     halted["status"] = {"resources": {"cpu": "8" if is_full else "1"}}
     faulty = machine("new", "ami-bad", drifted=True, marks=None if is_full else KEPT)

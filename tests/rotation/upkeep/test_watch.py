@@ -140,13 +140,13 @@ def reviewed_by_day(reader: Reader, policy: Policy = SOAKING) -> WatchReview:
     return review_watch(view, policy, Decision(Step.IDLE, Reason.OUTSIDE_WINDOW), Review(), ())
 
 
-def test_one_workload_halts_a_soak_if_it_works_on_an_old_node() -> None:
-    reader = reader_of(stuck("db-0"), pod("db-1"), wanted={"db": 2})
-    halt = reviewed_by_day(reader).halt
-    assert halt is not None
-    assert halt.during_soak
-    alone = reviewed_by_day(reader_of(stuck("db-0"), wanted={"db": 1}))
-    assert (alone.halt, len(alone.watch.rotations)) == (None, 1)
+def test_one_workload_is_a_warning_during_a_soak_and_two_halt_it() -> None:
+    one = reviewed_by_day(reader_of(stuck("db-0"), pod("db-1"), wanted={"db": 2}))
+    assert one.halt is None
+    assert [event.reason for event in one.upkeep.events] == [Reason.MOVED_PODS_FAILING]
+    two = reviewed_by_day(reader_of(stuck("db-0"), stuck("web-0"), wanted={"db": 1, "web": 1}))
+    assert two.halt is not None
+    assert two.halt.during_soak
 
 
 @pytest.mark.parametrize("soak", [None, MINUTE])

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 from hooks.rotation.context import View
-from hooks.rotation.health.verdict import RECENT, judge
+from hooks.rotation.health.verdict import judge
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
@@ -17,7 +17,6 @@ from hooks.rotation.model.reader import ReadError, budgets_of
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.repairs import rotation_of
-from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.halt import name_workloads
@@ -88,18 +87,18 @@ def _ways_back(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
 
 
 def _deletions_of_dead_pods(view: View, down: Sequence[WorkloadState]) -> Iterator[NextStep]:
-    """Yield a step for each dead Pod that keeps the drain of a broken node waiting for over an hour."""
-    for claim in view.obs.claims:
-        grace = duration_or_none(claim.termination_grace_period)
-        is_drained = claim.deleting and claim.name in view.pool.broken_nodes
-        if not is_drained or (grace is not None and grace <= RECENT):
-            continue
-        pods = (pod for each in down for pod in each.failing if pod.node_name == claim.node_name)
-        for pod in (pod for pod in pods if _is_refused(view, pod)):
-            text = f"A PodDisruptionBudget refuses to evict Pod {pod.key}, which is not Ready. Delete it:"
-            yield NextStep(
-                Action.DELETE_POD, text, f"kubectl delete pod -n {pod.namespace} {pod.name}"
+    """Yield the step that removes the dead Pods for which the drain of a broken node is waiting."""
+    broken = (claim for claim in view.obs.claims if claim.name in view.pool.broken_nodes)
+    draining = {claim.node_name for claim in broken if claim.deleting}
+    for state in down:
+        dead = [pod for pod in state.failing if pod.node_name in draining and not pod.ready]
+        if refused := [pod.name for pod in dead if _is_refused(view, pod)]:
+            text = (
+                "The faulty node is being drained, but a PodDisruptionBudget refuses to evict the dead Pods"
+                f" of {state.workload.title}. Delete them, or wait for the node's terminationGracePeriod:"
             )
+            command = f"kubectl delete pod -n {state.workload.namespace} {' '.join(refused)}"
+            yield NextStep(Action.DELETE_POD, text, command)
 
 
 def _is_stranded(view: View, entry: Return, pod: Pod) -> bool:

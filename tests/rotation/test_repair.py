@@ -1,0 +1,268 @@
+"""Tests the ``repair`` annotation: when a sync writes it, and which rules it lifts for which node."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import pytest
+
+from hooks import names
+from hooks.protocol.records import parse_record
+from hooks.rotation.checks.hazards import find_hazards
+from hooks.rotation.checks.start import claim_blocker, pool_blocker
+from hooks.rotation.context import View
+from hooks.rotation.model.decision import Decision, Step, Urgency
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.parsed import Malformed
+from hooks.rotation.model.pods import Budget, Pod
+from hooks.rotation.model.policy import InvalidPolicy, Policy, Safety, Window
+from hooks.rotation.model.present import Action
+from hooks.rotation.model.reader import ReadError
+from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.records import DriftProbe, FailedRotations, VerificationRecord
+from hooks.rotation.model.selectors import Selector
+from hooks.rotation.model.urgent import REPAIR_TIME, Repairs, UrgentRequest
+from hooks.rotation.policy.timetable import Timetable
+from hooks.rotation.reports.failed_workloads import find_troubles
+from hooks.rotation.reports.present.report import present_of
+from hooks.rotation.reports.present.workloads import affected_workloads
+from hooks.rotation.selection.candidates import rotation_queue
+from hooks.rotation.upkeep.drift import review_drift_probe
+from hooks.rotation.upkeep.repair import (
+    MAX_EXAMINED,
+    current_repairs,
+    review_repairs,
+    store_repairs,
+)
+from tests.rotation.health.objects import MINUTE, NOW, app, pod, reader_of
+from tests.rotation.health.test_broken_nodes import BAD, DB, GOOD, HOUR, NEW, OLD, POOL, stopped
+from tests.support.lanes import with_lane
+from tests.support.observations import observed
+
+NIGHTS = Window("UTC", frozenset(range(7)), 60, 300)
+NOW_OPEN = Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60)
+PLAIN = Policy("api", Selector(), (NIGHTS,), rotate_drifted=True, move_first=True)
+POLICY = replace(PLAIN, repairs_outside_windows=True)
+NONE, ONLY_NEW = frozenset[str](), frozenset({"new"})
+URGENT = Repairs(NOW, NOW + REPAIR_TIME, ONLY_NEW, ONLY_NEW)
+WAITING = replace(URGENT, claims=NONE)
+DEAD = (stopped("db-0"),)
+MIXED = (*DEAD, pod("web-0", "new"))
+IDLE = Decision(Step.IDLE, Reason.OUTSIDE_WINDOW)
+
+
+def view_of(
+    pods: Sequence[Pod] = DEAD,
+    pool: Pool = POOL,
+    policy: Policy | InvalidPolicy | None = POLICY,
+    claims: Sequence[Claim] = (NEW, OLD),
+    error: ReadError | None = None,
+) -> View:
+    wanted = {each.controller_name: 1 for each in pods}
+    closed = Budget("db", "shop", app("db"))
+    reader = reader_of(*pods, wanted=wanted, error=error, pdbs=[closed], pools=[pool])
+    return View(observed(NOW, pool, filter(None, [policy]), claims), reader)
+
+
+def with_repair(repair: Repairs | Malformed) -> Pool:
+    return replace(POOL, repair=repair)
+
+
+def repair_changes(view: View) -> dict[str, str | None]:
+    return store_repairs(view, current_repairs(view))
+
+
+def written(view: View) -> object:
+    """Return the annotation that the NodePool has after the sync."""
+    changes = repair_changes(view)
+    return parse_record(Repairs, changes[names.REPAIR]) if changes else view.pool.repair
+
+
+def why_not(view: View, claim: Claim = NEW) -> Reason | None:
+    assert view.governed is not None
+    situation = view.governed.situation
+    blocker = pool_blocker(situation) or claim_blocker(situation, claim)
+    return None if blocker is None else blocker.reason
+
+
+@pytest.mark.parametrize(
+    ("pods", "policy", "expected"),
+    [
+        (DEAD, PLAIN, URGENT),
+        (MIXED, POLICY, URGENT),
+        (MIXED, PLAIN, WAITING),
+        (DEAD, replace(POLICY, rotate_drifted=False), None),
+        (DEAD, replace(POLICY, dry_run=True), None),
+        (MIXED[1:], POLICY, None),
+    ],
+)
+def test_the_policy_decides_whether_a_broken_node_needs_a_window(
+    pods: Sequence[Pod], policy: Policy, expected: Repairs | None
+) -> None:
+    assert written(view_of(pods, policy=policy)) == expected
+
+
+def test_the_record_ends_with_the_failure_the_drift_or_the_policy() -> None:
+    pool = with_repair(URGENT)
+    assert repair_changes(view_of(pool=pool)) == {}
+    assert written(view_of((pod("db-0", "new"),), pool)) is None
+    assert written(view_of(pool=pool, claims=(replace(NEW, drifted=False),))) is None
+    assert written(view_of(pool=pool, policy=None)) is None
+
+
+def test_the_record_outlasts_a_failed_read_and_an_invalid_policy() -> None:
+    pool = with_repair(URGENT)
+    assert written(view_of(pool=pool, error=ReadError("refused"))) == URGENT
+    assert written(view_of(pool=pool, policy=InvalidPolicy("api", (), Selector()))) == URGENT
+
+
+@pytest.mark.parametrize(
+    "forged",
+    [Malformed("{"), replace(URGENT, until=NOW + 100 * HOUR), replace(URGENT, broken=NONE)],
+)
+def test_a_damaged_or_invented_record_is_replaced(forged: Repairs | Malformed) -> None:
+    assert written(view_of((pod("db-0", "new"),), with_repair(forged))) is None
+
+
+def test_an_expired_request_is_renewed_only_for_a_node_that_still_qualifies() -> None:
+    expired = replace(URGENT, since=NOW - REPAIR_TIME, until=NOW)
+    assert why_not(view_of(pool=with_repair(expired))) is Reason.OUTSIDE_WINDOW
+    assert written(view_of(pool=with_repair(expired))) == URGENT
+    assert written(view_of(MIXED, with_repair(expired), PLAIN)) == expired
+
+
+def test_a_return_during_the_request_waits_for_its_end_even_if_the_pods_flap() -> None:
+    returns = Returns((Return("new", "new", NOW),))
+    pool = replace(with_repair(URGENT), returns=returns)
+    assert Timetable(POLICY, pool, NOW).next_attempt(NEW).until == URGENT.until
+    empty = replace(WAITING, broken=NONE)
+    assert written(view_of((), pool)) == empty
+    assert repair_changes(view_of((), replace(pool, repair=empty))) == {}
+    assert review_repairs(view_of((), replace(pool, repair=empty)), IDLE).events == ()
+
+
+def test_nothing_is_read_long_after_the_drift_or_twice_in_a_minute() -> None:
+    late = replace(NEW, drifted_at=NOW - 76 * MINUTE)
+    assert written(view_of((stopped("db-0", 2 * HOUR),), claims=(late,))) is None
+    first = view_of(MIXED[1:])
+    assert written(first) is None
+    second = View(replace(first.obs, examined=first.examined), view_of().reader)
+    assert (written(second), second.examined) == (None, {})
+
+
+def test_a_large_nodepool_is_examined_a_share_at_a_time() -> None:
+    claims = [replace(NEW, name=f"n{n}", uid=f"n{n}", node_name=f"n{n}") for n in range(90)]
+    seen: set[str] = set()
+    for minute in range(5):
+        view = view_of((), claims=claims)
+        view = View(replace(view.obs, now=NOW + minute * MINUTE), view.reader)
+        repair_changes(view)
+        assert len(view.examined) <= MAX_EXAMINED
+        seen.update(view.examined)
+    assert len(seen) == len(claims)
+
+
+HALT = FailedRotations(1, NOW, VerificationRecord("gone", NEW.created, (DB,), GOOD, BAD, "new"))
+
+
+def test_a_halt_allows_repairs_until_one_of_them_fails() -> None:
+    halted = replace(POOL, failures=HALT)
+    assert written(view_of(pool=halted, policy=replace(PLAIN, rotate_drifted=False))) == URGENT
+    latest = replace(OLD, name="latest", node_name="latest", drifted=False)
+    failed = replace(HALT, move=replace(HALT.move, successor="latest", new=GOOD, old=BAD))
+    pool = replace(POOL, failures=failed, repair=URGENT)
+    assert written(view_of(pool=pool, claims=(NEW, latest))) is None
+
+
+def test_a_drift_loop_stops_the_repair_of_nodes_that_were_born_drifted() -> None:
+    young = replace(NEW, created=NOW - 25 * MINUTE)
+    looping = replace(with_repair(URGENT), drift_probe=DriftProbe("gone", NOW, looping="new"))
+    assert written(view_of(pool=looping)) == URGENT
+    assert written(view_of(pool=looping, claims=(young,))) is None
+
+
+def test_only_the_broken_node_ignores_the_window_the_halt_and_the_cooldown() -> None:
+    pool = with_repair(URGENT)
+    assert (why_not(view_of(pool=pool)), why_not(view_of(pool=pool), OLD)) == (
+        None,
+        Reason.OUTSIDE_WINDOW,
+    )
+    assert why_not(view_of(pool=with_repair(WAITING))) is Reason.OUTSIDE_WINDOW
+    in_window = replace(POLICY, windows=(NOW_OPEN,))
+    cooling = with_lane(with_repair(WAITING), last_rotation_at=NOW)
+    halted = replace(with_repair(WAITING), failures=HALT)
+    for each, reason in ((cooling, Reason.COOLING_DOWN), (halted, Reason.HALTED)):
+        view = view_of(pool=each, policy=in_window)
+        assert (why_not(view), why_not(view, OLD)) == (None, reason)
+    assert why_not(view_of(pool=replace(pool, freeze=NOW + HOUR))) is Reason.FROZEN
+
+
+def test_a_broken_node_goes_first() -> None:
+    view = view_of(pool=with_repair(WAITING), policy=replace(POLICY, windows=(NOW_OPEN,)))
+    assert view.governed is not None
+    assert rotation_queue(view.governed.situation).claims == [NEW, OLD]
+
+
+def test_a_dead_pod_is_no_reason_to_skip_its_broken_node() -> None:
+    dead = (stopped("db-0", do_not_disrupt="true"),)
+    claim = replace(NEW, termination_grace_period=HOUR)
+    assert len(find_hazards(view_of(dead).reader, Safety(), claim, NOW)) == 2
+    assert find_hazards(view_of(dead, with_repair(URGENT)).reader, Safety(), claim, NOW) == []
+
+
+@pytest.mark.parametrize(("stored", "words"), [(URGENT, "now,"), (WAITING, "next maintenance")])
+def test_a_stored_repair_is_reported(stored: Repairs, words: str) -> None:
+    (event,) = review_repairs(view_of(MIXED, with_repair(stored), PLAIN), IDLE).events
+    assert event.reason == names.REPAIR_PLANNED
+    assert words in event.note
+
+
+def next_step(view: View) -> tuple[Action, str]:
+    step = present_of(view, affected_workloads(view)).step
+    return step.action, step.command
+
+
+def test_the_next_step_is_a_command_only_if_one_would_help() -> None:
+    assert next_step(view_of(pool=with_repair(URGENT)))[0] is Action.WAIT
+    waiting = view_of(MIXED, with_repair(WAITING), PLAIN)
+    assert next_step(waiting) == (Action.REPLACE_NODES, "noderotation rotate --claim new --now")
+    assert [each.urgency for each in find_troubles(waiting)] == [Urgency.WORKLOAD_DOWN]
+    both = with_repair(replace(WAITING, broken=frozenset({"new", "twin"})))
+    claims = (NEW, replace(NEW, name="twin", node_name="twin"))
+    assert next_step(view_of(MIXED, both, PLAIN, claims))[1].endswith("api --image bad --now")
+    draining = view_of(pool=with_repair(URGENT), claims=(replace(NEW, deleting_since=NOW),))
+    assert next_step(draining) == (Action.DELETE_POD, "kubectl delete pod -n shop db-0")
+
+
+def test_a_request_gives_a_lock_a_second_attempt_once_another_node_has_been_rotated() -> None:
+    request = UrgentRequest(NOW - HOUR, NOW + HOUR, ONLY_NEW)
+    lock = Return(
+        "new", "new", NOW - 40 * MINUTE, failures=(FailedWorkload("db", may_lack_a_lock=True),)
+    )
+    pool = replace(POOL, rotate_now=request, returns=Returns((lock,)))
+
+    def is_tried_again(each: Pool) -> bool:
+        return Timetable(POLICY, each, NOW).next_attempt(NEW).until <= NOW
+
+    assert not is_tried_again(pool)
+    proven = with_lane(pool, last_rotation_at=NOW - MINUTE)
+    assert is_tried_again(proven)
+    crash = replace(lock, failures=(FailedWorkload("db"),))
+    assert not is_tried_again(replace(proven, returns=Returns((crash,))))
+
+
+def test_only_the_probes_own_successor_shows_a_drift_loop() -> None:
+    probe = DriftProbe("old", NOW - HOUR)
+    pool = with_lane(replace(POOL, drift_probe=probe), anchor="old")
+    scaled_up = replace(NEW, created=NOW - 25 * MINUTE)
+
+    def after(old: Claim) -> object:
+        changes = review_drift_probe(view_of((), pool, claims=(old, scaled_up))).annotations
+        return parse_record(DriftProbe, changes[names.DRIFT_PROBE]) if changes else probe
+
+    assert after(OLD) == probe
+    assert after(replace(OLD, drifted=False)) is None
+    assert after(replace(OLD, surge_claim="new")) == replace(probe, looping="new")
