@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from math import inf
 
@@ -37,9 +37,10 @@ def pod_key(pod: Object) -> str:
     return f"{pod['metadata'].get('namespace', '')}/{pod['metadata']['name']}"
 
 
-def _pods_named_by(events: Iterable[Change]) -> set[str]:
-    """Return the :func:`pod_key` of each Pod that one of the Events names."""
-    return {key for event in events for key in _NAMED_POD.findall(event.object.get("message", ""))}
+def pods_named_by(event: Object) -> set[str]:
+    """Return the :func:`pod_key` of each Pod that the Event names, if the Event is a Warning."""
+    is_warning = event.get("type") == "Warning"
+    return set(_NAMED_POD.findall(event.get("message", ""))) if is_warning else set()
 
 
 def no_pod_waits_for_a_node(world: Played) -> Iterator[str]:
@@ -95,16 +96,17 @@ def _excuses(world: Played) -> Iterator[_Excuse]:
         ended = one.gone or one.cleared
         if begun is None or ended is None:
             continue
-        earlier = [change for change in world.changes if change.revision < begun.revision]
+        events = [
+            change.object
+            for change in world.changes
+            if one.anchored.revision < change.revision < begun.revision
+            and is_report(change)
+            and about(change.object) == one.claim
+        ]
         drain = range(begun.revision, ended.revision)
         for reason in (MAY_WAIT, TOO_SMALL):
-            events = [e for e in earlier if is_report(e, reason) and about(e.object) == one.claim]
-            # A later attempt repeats the day's Warning as a Normal Event.
-            warned = _pods_named_by(e for e in events if e.object["type"] == "Warning")
-            in_this_attempt = _pods_named_by(
-                e for e in events if e.revision > one.anchored.revision
-            )
-            for key in sorted(warned & in_this_attempt & pods.keys()):
+            named = {key for e in events if e["reason"] == reason for key in pods_named_by(e)}
+            for key in sorted(named & pods.keys()):
                 yield _Excuse(workload_of(pods[key]), drain, only_for_capacity=reason == TOO_SMALL)
 
 
