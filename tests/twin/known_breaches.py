@@ -10,10 +10,6 @@ from collections.abc import Mapping, Sequence
 
 from tests.support.known_failures import KnownFailure
 
-_HOURS_TO_START = KnownFailure(
-    "A Deployment's only Pod that needs four hours to become Ready causes a return in every attempt.",
-    r"returned: .* although crashing-\S+ would have become Ready",
-)
 _UNRESTARTABLE = KnownFailure(
     "Without the graceful drain, a move evicts a single Pod that can start on no node.",
     "evicted: unrestartable-2 was down for 1:15:",
@@ -44,22 +40,14 @@ def _weak_image(nodes: int) -> KnownFailure:
 
 
 KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
-    ("", 4): [_HOURS_TO_START] * 5,
     ("", 9): [_weak_image(2)],
-    ("", 14): [_HOURS_TO_START] * 4,
     ("", 20): [_weak_image(2)],
-    ("", 32): [_HOURS_TO_START] * 11,
-    ("", 38): [_TAKEN_FOR_A_LOCK, *[_HOURS_TO_START] * 9],
+    ("", 38): [_TAKEN_FOR_A_LOCK],
     ("", 72): [_UNRESTARTABLE],
-    ("", 101): [_HOURS_TO_START] * 15,
     ("", 109): [_UNREPAIRED_IMAGE] * 4,
-    ("", 112): [_HOURS_TO_START],
     ("", 114): [_weak_image(2)],
     ("", 128): [_TAKEN_FOR_A_LOCK],
-    ("", 130): [_HOURS_TO_START] * 5,
     ("", 133): [_OPTED_OUT],
     ("", 148): [_LOST_SUCCESSOR],
-    ("", 149): [_HOURS_TO_START] * 8,
-    ("", 158): [_HOURS_TO_START] * 4,
 }
 """The only breaches that each of these clusters may have, by the variant's name and the seed."""

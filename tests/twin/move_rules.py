@@ -10,8 +10,9 @@ from hooks.names import RETURNS
 from simulator.cluster.controllers.images import MISSING_IMAGES, listed
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.controllers.podstatus import is_pull_failing
+from simulator.cluster.durations import timedelta_of
 from simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
-from tests.twin.clusters import Period
+from tests.twin.clusters import HOUR, Period
 from tests.twin.measures import Outage, long_outages
 from tests.twin.timeline import (
     Cause,
@@ -25,6 +26,11 @@ from tests.twin.timeline import (
 )
 
 _RETURNS_THAT_END_A_WINDOW = 2
+_START_THAT_NO_MOVE_AWAITS = 4 * HOUR
+"""A Pod that needs this long takes a whole window to start, so its move goes back in every attempt.
+
+``docs/reference/limits.md`` states this limit.
+"""
 
 
 def long_outages_after_evictions(run: Timeline) -> Iterator[str]:
@@ -91,12 +97,15 @@ def needless_returns(run: Timeline) -> Iterator[str]:
         unready = [pod for pod in pods if namespace_of(pod) in move.failed and not is_serving(pod)]
         if not unready and not run.bad_nodes:
             yield f"{move} went back, although every Pod was Ready"
-        elif unready and not any(_cannot_start(run, pod) for pod in unready):
+        elif unready and not any(_cannot_start_in_time(run, pod) for pod in unready):
             yield f"{move} went back, although {name_of(unready[0])} would have become Ready"
 
 
-def _cannot_start(run: Timeline, pod: Obj) -> bool:
-    if not node_of(pod) or is_pull_failing(pod) or annotations_of(pod).get(READY_AFTER) == "never":
+def _cannot_start_in_time(run: Timeline, pod: Obj) -> bool:
+    if not node_of(pod) or is_pull_failing(pod):
+        return True
+    needs = annotations_of(pod).get(READY_AFTER, "0s")
+    if needs == "never" or timedelta_of(needs) >= _START_THAT_NO_MOVE_AWAITS:
         return True
     bad_node = run.bad_nodes.get(node_of(pod))
     return bad_node is not None and breaks(bad_node[-1].obj, pod)

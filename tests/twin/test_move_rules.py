@@ -83,14 +83,18 @@ def test_the_verdict_names_the_limit_if_a_pdb_keeps_the_failed_pod() -> None:
     assert limit_of(run, outage) == "a PDB refused the eviction of the unready replacement"
 
 
-def test_the_verdict_notices_the_return_of_a_pod_that_was_only_slow() -> None:
+@pytest.mark.parametrize(("start", "needless"), [("30m", 1), ("3h59m", 1), ("4h", 0)])
+def test_the_return_of_a_slow_pod_is_needless_unless_its_start_takes_a_whole_window(
+    start: str, needless: int
+) -> None:
     def slower_than_last_time(it: App) -> None:
         it.deploy(1, kind="StatefulSet")
-        delay = partial(it.annotate, key=READY_AFTER, value="30m")
+        delay = partial(it.annotate, key=READY_AFTER, value=start)
         it.after(HOUR, lambda: it.watch("Pod", "ADDED", delay))
 
     run = play(replace(MOVE_FIRST, arrivals=[app(slower_than_last_time)]))
-    assert len(list(needless_returns(run))) == 1
+    assert counts(run, RETURNS) == (1,)
+    assert len(list(needless_returns(run))) == needless
 
 
 def test_a_reserve_postpones_only_the_expiry_of_the_run_with_noderotation() -> None:
