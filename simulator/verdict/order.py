@@ -17,7 +17,6 @@ from simulator.verdict.queries import (
     FOR_DRIFT,
     STATE,
     SURGE_FOR,
-    VERIFICATION_FAILED,
     World,
     annotation,
     has_condition,
@@ -27,9 +26,9 @@ from simulator.verdict.queries import (
     lane_key,
     node_of,
     of_pool,
-    record_in,
     verifications,
 )
+from simulator.verdict.repairs import repairs
 from simulator.verdict.rotations import Rotation, successions
 from simulator.verdict.times import SLACK
 from simulator.verdict.workloads import workloads_on
@@ -40,10 +39,13 @@ may remember for a minute that one was not."""
 
 
 def cooldown_kept(case: Case) -> list[str]:
-    """Check that a lane starts its next rotation only after the policy's cooldownAfter."""
+    """Check that a lane starts its next rotation only after the policy's cooldownAfter, or for a repair."""
     found: list[str] = []
     pauses = dict(_pauses(case))
+    repairing = repairs(case)
     for earlier, later in successions(case.rotations):
+        if (later.anchored.revision, later.claim) in repairing:
+            continue
         pause = pauses.get(later.anchored.revision)
         if earlier.cleared is None or earlier.gone is None or pause is None:
             continue
@@ -59,11 +61,12 @@ def earliest_first(case: Case) -> list[str]:
 
     A NodeClaim may be skipped if it has no Node, is not Ready, is being deleted, has the state of another
     rotation, runs a Job, or has a user's do-not-disrupt, now or within the last :data:`SETTLED` seconds. It
-    may also be skipped while it waits for a workload, for the trial of a halt, or in favour of a drifted
+    may also be skipped while it waits for a workload, for the repair of a bad node, or in favour of a drifted
     NodeClaim if it has not drifted itself. Parallel rotations that start only for drift have no fixed order.
     """
     found: list[str] = []
     begun = {one.anchored.revision: one for one in case.rotations}
+    repairing = repairs(case)
     fit_since: dict[str, float] = {}
     holds: list[tuple[Rotation, set[str]]] = []
     for moment in case.moments():
@@ -74,10 +77,9 @@ def earliest_first(case: Case) -> list[str]:
         rotation = begun.get(change.revision)
         if rotation is not None:
             settled = [name for name, since in fit_since.items() if change.at - since >= SETTLED]
-            halt = record_in(annotation(change.object, VERIFICATION_FAILED))
             for_drift = annotation(change.object, lane_key(rotation.lane, FOR_DRIFT))
             unordered = for_drift == rotation.claim and parallelism(world, case.pool) > 1
-            if halt.get("trial") != rotation.claim and not unordered:
+            if (change.revision, rotation.claim) not in repairing and not unordered:
                 held = _held(case, moment, rotation.lane, holds)
                 found += _passed_over(case, world, rotation.claim, settled, held)
             holds.append((rotation, workloads_on(world, rotation.node) | {rotation.claim}))

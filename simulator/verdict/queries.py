@@ -33,6 +33,7 @@ WAITING = f"{PREFIX}waiting"
 CLOSED = f"{PREFIX}closed"
 MOVE = f"{PREFIX}move"
 RETURNS = f"{PREFIX}returns"
+REPAIR = f"{PREFIX}repair"
 _OF_A_CLOSED_NODE = frozenset(
     {CLOSED, f"{PREFIX}closed-at", f"{PREFIX}closed-for", DO_NOT_DISRUPT_OWNED}
 )
@@ -60,6 +61,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}move-check",
         f"{PREFIX}slow-anywhere",
         RETURNS,
+        REPAIR,
     }
 )
 """The annotations that outlast a rotation: those that a user wrote, and those that later checks need.

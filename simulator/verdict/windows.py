@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 from simulator.verdict.case import Case
 from simulator.verdict.history import Object
 from simulator.verdict.queries import anchors, policies_of
+from simulator.verdict.repairs import repairs
 from simulator.verdict.times import SLACK, UNTIMED
 
 DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
@@ -29,10 +30,14 @@ def parse_clock(text: str) -> timedelta:
 
 
 def inside_the_windows(case: Case) -> list[str]:
-    """Check that each rotation begins during a window of a policy that selects the NodePool."""
+    """Check that each rotation begins during a window of a policy that selects the NodePool.
+
+    Only a user's ``rotate --now`` and the repair of a bad node need no window.
+    """
     if case.clock is None:
         return [UNTIMED] if case.rotations else []
     found: list[str] = []
+    repairing = repairs(case)
     for moment in filter(case.is_pool, case.moments()):
         change = moment.change
         begun = anchors(change.object).items() - anchors(moment.before).items()
@@ -44,7 +49,8 @@ def inside_the_windows(case: Case) -> list[str]:
         if not policies:
             found.append(f"the rotation of {anchor} began although no policy selects the NodePool")
         elif not any(is_open(policy, at) for policy in policies) and not all(
-            is_requested_now(change.object, claim, at) for _, claim in begun
+            is_requested_now(change.object, claim, at) or (change.revision, claim) in repairing
+            for _, claim in begun
         ):
             found.append(
                 f"the rotation of {anchor} began at {at:%a %Y-%m-%d %H:%M:%S} UTC, outside every window"

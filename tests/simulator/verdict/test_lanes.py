@@ -22,7 +22,7 @@ from simulator.verdict.queries import (
     FOR_DRIFT,
     MODE,
     POOL_LABEL,
-    VERIFICATION_FAILED,
+    REPAIR,
     lane_key,
 )
 from simulator.verdict.rotations import most_at_once, rotations
@@ -237,13 +237,12 @@ def test_only_parallel_rotations_for_drift_have_no_fixed_order(
     assert len(pool.said(earliest_first)) == breaches
 
 
-@pytest.mark.parametrize(("trial", "breaches"), [("a", 0), ("b", 1)])
-def test_the_trial_of_a_halt_may_go_before_an_older_node(trial: str, breaches: int) -> None:
+def test_the_record_of_a_repair_lets_no_good_node_go_before_an_older_one() -> None:
     pool = Lanes()
     older_one(pool)
-    pool.lane(1, f'{{"trial":"{trial}"}}', VERIFICATION_FAILED)
+    pool.lane(1, '{"claims":["a"]}', REPAIR)
     pool.lane(1, "a")
-    assert len(pool.said(earliest_first)) == breaches
+    assert len(pool.said(earliest_first)) == 1
 
 
 @pytest.mark.parametrize("enabled", [True, False])

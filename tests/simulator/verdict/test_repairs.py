@@ -1,0 +1,73 @@
+"""Only the repair of a bad node needs no window, no cooldown and no place in the queue."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
+from simulator.verdict.case import Case
+from simulator.verdict.history import Object
+from simulator.verdict.order import cooldown_kept, earliest_first
+from simulator.verdict.repairs import fails_because_of
+from simulator.verdict.windows import inside_the_windows
+from tests.simulator.verdict import histories
+from tests.simulator.verdict.histories import GOOD, POOL, HistoryBuilder, Step, history_of
+from tests.simulator.verdict.test_order import cools_for, next_one, older, waits
+
+OWNED: Object = {"ownerReferences": [{"kind": "ReplicaSet", "name": "web", "uid": "web"}]}
+
+
+def bad(history: HistoryBuilder) -> None:
+    history.put("Node", "new", metadata={"annotations": {READY_AFTER: "never"}})
+
+
+def drifted(history: HistoryBuilder) -> None:
+    history.put("NodeClaim", "new", status={"nodeName": "new"} | histories.condition("Drifted"))
+
+
+def pod_fails(history: HistoryBuilder) -> None:
+    history.put("Pod", "web", metadata=OWNED, spec={"nodeName": "new"}, status={"phase": "Running"})
+
+
+def recorded(history: HistoryBuilder) -> None:
+    repair = {"since": history.stamp(), "until": "2026-01-03T09:00:00Z", "claims": ["new"]}
+    history.annotate("NodePool", POOL, repair=json.dumps(repair))
+
+
+def window_closes(history: HistoryBuilder) -> None:
+    spec = history.objects["RotationPolicy", "weekend"]["spec"]
+    window = spec["maintenanceWindows"][0] | {"days": ["Wed"]}
+    history.put("RotationPolicy", "weekend", spec=spec | {"maintenanceWindows": [window]})
+
+
+@pytest.mark.parametrize("missing", [None, bad, drifted, pod_fails])
+def test_a_repair_needs_a_bad_drifted_node_on_which_a_pod_has_failed(missing: Step | None) -> None:
+    facts = (step for step in (pod_fails, bad, drifted) if step is not missing)
+    obstacles = (older, cools_for("1h"), window_closes, waits)
+    case = Case(history_of(*GOOD, *obstacles, *facts, recorded, next_one), POOL)
+    found = [len(check(case)) for check in (inside_the_windows, cooldown_kept, earliest_first)]
+    assert found == [0 if missing is None else 1] * 3
+
+
+@pytest.mark.parametrize(
+    ("fault", "status", "fails"),
+    [
+        ({READY_AFTER: "never"}, {"phase": "Pending"}, False),
+        ({READY_AFTER: "20s"}, {"phase": "Running"}, False),
+        ({OOM_AFTER: "8m"}, {"phase": "Running"}, False),
+        (
+            {OOM_AFTER: "8m"},
+            {"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]},
+            True,
+        ),
+        ({REJECTED_IMAGES: "other,web"}, {"phase": "Pending"}, True),
+        ({REJECTED_IMAGES: "other"}, {"phase": "Running"}, False),
+    ],
+)
+def test_a_pod_must_show_the_symptom_of_its_nodes_fault(
+    fault: Object, status: Object, *, fails: bool
+) -> None:
+    pod = {"metadata": OWNED, "spec": {"containers": [{"image": "web"}]}, "status": status}
+    assert fails_because_of({"metadata": {"annotations": fault}}, pod) is fails
