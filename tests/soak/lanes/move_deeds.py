@@ -54,21 +54,24 @@ class NodeFault(LevelTriggeredController):
 
 def publish_a_bad_image(they: Operators, driver: RotationDriver) -> Iterator[None]:
     if they.is_repaired():
-        _break_new_nodes(they, driver, READY_AFTER, "never")
+        break_new_nodes(they, driver, READY_AFTER, "never")
         publish_an_image(driver)
     yield
 
 
 def take_the_registry_down(they: Operators, driver: RotationDriver) -> Iterator[None]:
     if they.is_repaired():
-        _break_new_nodes(they, driver, MISSING_IMAGES, "work")
+        break_new_nodes(they, driver, MISSING_IMAGES, "work")
     yield
 
 
-def _break_new_nodes(they: Operators, driver: RotationDriver, key: str, value: str) -> None:
+def break_new_nodes(
+    they: Operators, driver: RotationDriver, key: str, value: str, seconds: int = 0
+) -> None:
+    """Give new Nodes a fault for so many seconds, or for about half a minute."""
     stage = driver.stage
     assert isinstance(stage, EmbeddedStage)
-    they.repaired_at = stage.now() + timedelta(seconds=they.lot.randint(20, 45))
+    they.repaired_at = stage.now() + timedelta(seconds=seconds or they.lot.randint(20, 45))
     stage.cluster.add(NodeFault(stage, key, value, they.repaired_at))
 
 

@@ -29,6 +29,8 @@ class Operators:
     deeds: Sequence[Deed]
     marks: list[OperatorMark] = field(default_factory=list)
     deleted: set[str] = field(default_factory=set)
+    done: int = 0
+    """How many deeds they have begun."""
     repaired_at: datetime | None = None
     """When the latest fault of new Nodes ends."""
     _lasting: dict[Deed, Iterator[None]] = field(default_factory=dict)
@@ -37,6 +39,7 @@ class Operators:
         """Do one thing, unless it still lasts."""
         deed = self.lot.choice(self.deeds)
         if deed not in self._lasting and deed not in but:
+            self.done += 1
             self._lasting[deed] = deed(self, self.lot.choice(self.drivers))
             next(self._lasting[deed], None)
 

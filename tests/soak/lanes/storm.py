@@ -10,27 +10,32 @@ from random import Random
 from typing_extensions import override
 
 from hooks import names
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.objects import name_of
+from simulator.verdict.launches import excessive_launches
 from simulator.verdict.queries import (
     MOVE,
     POOL_LABEL,
     STATE,
     anchors,
     annotation,
+    has_condition,
     is_ready,
     lane_key,
     record_in,
 )
 from tests.scenarios.apps import Apps, budget_over
 from tests.scenarios.driver import RotationDriver
+from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
-from tests.scenarios.policies import SAFETY, policy
+from tests.scenarios.policies import ALWAYS_OPEN, SAFETY, closed_window, policy
 from tests.scenarios.stage import Object, Stage
 from tests.scenarios.wishes import on_any_of, rule
 from tests.soak.lanes.faults import FaultyStage
 from tests.soak.lanes.invariants import breaches, evictions_are_allowed
 from tests.soak.lanes.move_deeds import (
     NODE_FAULTS,
+    break_new_nodes,
     change_the_strategy,
     resume,
     skip_to_the_next_window,
@@ -51,6 +56,10 @@ from tests.support.graceful_drain import install_graceful_drain
 SURGE = {"readyTimeout": "60s", "retryBackoff": "10s", "failurePause": "5s"}
 MOVED = "rotations with MoveFirst"
 WENT_BACK = "moves that went back"
+URGENT = "urgent requests onto a bad image"
+_MOST_LANES = 4
+_BAD_IMAGE_LASTS = 1800
+"""In so many seconds, even a loop that waits for the storms' ``readyTimeout`` launches too many nodes."""
 
 
 class Storm:
@@ -62,10 +71,13 @@ class Storm:
         self._build(pools)
         self._drivers = [RotationDriver(stage, Apps(stage, pool)) for pool in pools]
         self._due: dict[str, set[str]] = {pool: set() for pool in pools}
+        self._requested_launches = Counter[str]()
+        self._broken: list[str] = []
+        """The breaches that were found while the storm still raged."""
         self.operators = Operators(lot, self._drivers, deeds)
         for pool in pools:
             surge = SURGE | {
-                "parallelism": lot.randint(2, 4),
+                "parallelism": lot.randint(2, _MOST_LANES),
                 "cooldownAfter": lot.choice(("0s", "0s", "15s")),
                 "cordon": lot.choice(("AtOnce", "AtOnce", "WhenReady")),
             }
@@ -123,6 +135,7 @@ class Storm:
 
     def _make_due(self, driver: RotationDriver) -> None:
         self._due[driver.pool] = set(driver.world.claims())
+        self._requested_launches[driver.pool] += len(self._due[driver.pool])
         self._stage.pause(1)
         if self._lot.random() < 0.7:
             driver.ask()
@@ -134,7 +147,7 @@ class Storm:
 
     def end(self) -> list[str]:
         """Wait until all that is due is renewed; return what was broken."""
-        broken = []
+        broken = list(self._broken)
         self.operators.undo(1)
         for driver in self._drivers:
             # Nothing consolidates here, so what rollouts have brought may fill the limits.
@@ -147,7 +160,18 @@ class Storm:
         for driver in self._drivers:
             driver.stage.catch_up(driver.pool)
             broken += breaches(self._stage.changes, driver.pool, self.operators)
+            broken += self._launch_loops(driver.pool)
         return broken
+
+    def _launch_loops(self, pool: str) -> list[str]:
+        """Return a breach if more nodes were launched than the NodePool's size and its users justify.
+
+        Users do in minutes what would take months. Each node that they make due needs one more launch, and
+        each of their deeds can waste the successor of every lane.
+        """
+        requested = self._requested_launches[pool] + _MOST_LANES * self.operators.done
+        found = excessive_launches(self._stage.changes, pool, requested)
+        return [f"launches_are_bounded: {text}" for text in found]
 
     def _repair(self) -> None:
         """Do what an administrator must do after the storm."""
@@ -263,6 +287,51 @@ class MoveStorm(Storm):
         return counted
 
 
+class UrgentStorm(MoveStorm):
+    """A storm that begins outside the windows, with ``rotate --drifted --now`` onto a bad image."""
+
+    _is_unattended = True
+
+    @override
+    def meddle(self) -> None:
+        # While the image is bad, a user's deeds would end a loop of launches, or justify it.
+        if not self._is_unattended:
+            super().meddle()
+
+    @override
+    def rage(self, turns: int) -> None:
+        driver = self._drivers[0]
+        driver.amend(maintenanceWindows=[closed_window(self._stage.now())])
+        break_new_nodes(self.operators, driver, READY_AFTER, "never", _BAD_IMAGE_LASTS)
+        self._request_all_nodes_now(driver)
+        self._stage.pause(_BAD_IMAGE_LASTS)
+        # What users do later must not justify the launches so far.
+        self._broken += self._launch_loops(driver.pool)
+        self._is_unattended = False
+        driver.amend(maintenanceWindows=[ALWAYS_OPEN])
+        super().rage(turns)
+
+    def _request_all_nodes_now(self, driver: RotationDriver) -> None:
+        self._due[driver.pool] = set(driver.world.claims())
+        publish_an_image(driver)
+        self._stage.wait_until(
+            "the nodes are Drifted",
+            lambda: all(has_condition(claim, "Drifted") for claim in self._claims(driver)),
+        )
+        assert isinstance(self._stage, EmbeddedStage)
+        ran = self._stage.command_at_once("rotate", driver.pool, "--drifted", "--now", "--yes")
+        assert ran.status == 0, ran.output
+
+    @override
+    def counted(self) -> Counter[str]:
+        return super().counted() + Counter({URGENT: 1})
+
+
+def begins_urgently(seed: int) -> bool:
+    """Return whether the seed has an :class:`UrgentStorm`, as every fifth seed with MoveFirst does."""
+    return seed % 10 == 9
+
+
 def moves_first(seed: int) -> bool:
     """Return whether the storm with this seed has the MoveFirst strategy."""
     return seed % 2 == 1
@@ -286,7 +355,8 @@ def weather(seed: int) -> tuple[list[str], Counter[str]]:
         if moves_first(seed):
             if lot.random() < 0.3:
                 servers.callback(install_graceful_drain(stage, protect_last_replica=True).die)
-            storm = MoveStorm(stage, lot, _draw_move_deeds(lot))
+            kind = UrgentStorm if begins_urgently(seed) else MoveStorm
+            storm = kind(stage, lot, _draw_move_deeds(lot))
         else:
             storm = Storm(stage, lot, lot.sample(DEEDS, lot.randint(2, 6)))
         stage.chance = lot.choice((0.01, 0.03, 0.06))

@@ -1,8 +1,8 @@
-"""Two storms of the many that ``make soak`` plays."""
+"""A few storms of the many that ``make soak`` plays."""
 
 from __future__ import annotations
 
-from tests.soak.lanes.storm import MOVED, WENT_BACK, weather
+from tests.soak.lanes.storm import MOVED, URGENT, WENT_BACK, weather
 
 
 def test_no_invariant_breaks() -> None:
@@ -23,3 +23,10 @@ def test_no_invariant_breaks_while_a_move_is_stopped() -> None:
     broken, counted = weather(5)
     assert broken == []
     assert counted["moves stopped as Frozen"] > 0
+
+
+def test_an_urgent_request_onto_a_bad_image_causes_no_loop_of_launches() -> None:
+    broken, counted = weather(9)
+    assert broken == []
+    assert counted[URGENT] == 1
+    assert counted[WENT_BACK] > 0
