@@ -1,9 +1,11 @@
-"""The person on call, who follows the same rules in every run.
+"""The person on call, who notices and repairs the cause of a fault by the same rules in every run.
 
 The administrator learns of a fault only from an alert that names a workload which the fault has hit. The
 team's own alarm rings for a crash loop, and for an outage that has lasted 15 minutes. The other pages are
-noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days. The
-administrator repairs the cause, but runs no command of noderotation, which must go on by itself.
+noderotation's critical alerts. Its warnings about workloads are read at 09:00 on working days.
+
+Faulty nodes can outlast the repair. The administrator then deletes them by hand, and runs no command of
+noderotation. With ``Cluster.follows_status``, the administrator instead does only what ``status`` advises.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from tests.scenarios.embedded_stage import EmbeddedStage
 from tests.scenarios.stage import Object
 from tests.twin.clusters import DAY, MINUTE, Cluster
 from tests.twin.pager import Pager
+from tests.twin.status_reader import StatusReader
 from tests.twin.timeline import (
     BY_HAND,
     NEEDS,
@@ -72,6 +75,9 @@ class Administrator:
         """The nodes that are known to be faulty, and that may be deleted if a workload cannot wait."""
         self._overdue_nodes: set[str] = set()
         self._next_deletion = stage.now()
+        self._reader: StatusReader | None = None
+        if cluster.follows_status:
+            self._reader = StatusReader(stage, self.commands, self._is_alarmed)
         stage.cluster.store.listeners.append(self._observe)
 
     def expect(self, fault: Fault) -> None:
@@ -83,6 +89,7 @@ class Administrator:
         if fault in self._repairs:
             del self._repairs[fault]
             fault.repair()
+            self._read_status(after=PATIENCE)
 
     def replace_faulty_nodes(self, nodes: Collection[str]) -> None:
         """Follow the runbook after the cause of these faulty nodes has been corrected.
@@ -90,6 +97,8 @@ class Administrator:
         The runbook leaves the nodes to the next window. It says to delete them by hand, one at a time, only
         if their workloads cannot wait, or if nothing replaces them.
         """
+        if self._cluster.follows_status:
+            return
 
         def stop_waiting() -> None:
             self._faulty_nodes += nodes
@@ -130,6 +139,13 @@ class Administrator:
         lasting = {app for app, since in down.items() if now - since >= PATIENCE}
         return lasting | set(self._crash_loops.values())
 
+    def _is_alarmed(self) -> bool:
+        return bool(self.pager.firing or self._workloads_with_alarms())
+
+    def _read_status(self, after: timedelta = timedelta(0)) -> None:
+        if self._reader is not None:
+            self._reader.begin(after)
+
     def _answer_alarms(self) -> None:
         self._look_for_causes()
         self._delete_next_node()
@@ -138,11 +154,14 @@ class Administrator:
         now = self._stage.now()
         for page in (page for page in self.pager.firing if page.at == now):
             page.broken = frozenset(app for fault in self._repairs for app in fault.victims)
+            self._read_status()
         self._look_for_causes()
         if self.pager.warned:
             self._after(_next_working_morning(now) - now, self._read_warnings)
 
     def _read_warnings(self) -> None:
+        if self.pager.warned:
+            self._read_status()
         for fault in self._repairs:
             if fault.victims & self.pager.warned:
                 self._plan_repair(fault, fault.takes)
@@ -152,6 +171,7 @@ class Administrator:
         # Workloads that fail together cause one page.
         if failing and not self._is_ringing:
             self.own_pages.append(Page(OWN_ALARM, self._stage.now()))
+            self._read_status()
         self._is_ringing = bool(failing)
         for fault in self._repairs:
             if fault.victims & failing:

@@ -70,6 +70,8 @@ class Cluster:
     consolidate_after: str = "5m"
     outage_repair: timedelta | None = None
     """The longest time that the administrator needs for a fault once a workload's own alarm has rung."""
+    follows_status: bool = False
+    """Whether the administrator of the run with noderotation does only what a page or ``status`` says."""
     days: Sequence[str] = ("Wed", "Sat")
     hours: tuple[int, int] = (1, 5)
     exclusion: Period | None = None

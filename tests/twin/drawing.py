@@ -30,7 +30,7 @@ from tests.twin.clusters import (
     Group,
     Period,
 )
-from tests.twin.incidents import INCIDENTS, bad_image_and_edits, template_edits
+from tests.twin.incidents import INCIDENTS, SOAK_INCIDENTS, bad_image_and_edits, template_edits
 from tests.twin.ordinary import HEALTHY, UNTIDY, WEEK, weekly_images
 from tests.twin.variants import Variant
 
@@ -66,6 +66,16 @@ def is_large(seed: int) -> bool:
     return group_of(seed) is Group.ORDINARY or seed % 9 == 5
 
 
+def _follows_status(seed: int) -> bool:
+    """Return whether the seed is one of two that are drawn from the four with incidents among its eight.
+
+    The draw has random numbers of its own, so it is independent of everything else in the cluster.
+    """
+    block, place = divmod(seed, len(_GROUPS))
+    places = [number for number, group in enumerate(_GROUPS) if group is Group.INCIDENTS]
+    return place in Random(f"{block} administrator").sample(places, len(places) // 2)
+
+
 class _Frame(NamedTuple):
     """The settings that depend on the size of a cluster."""
 
@@ -97,6 +107,7 @@ def draw_cluster(seed: int) -> Cluster:
             graceful_drain=graceful_drain,
             protect_last_replica=graceful_drain and lot.random() < 0.7,
         )
+    cluster = replace(cluster, follows_status=_follows_status(seed))
     return Variant(recommended=True, max_age=True).applied_to(cluster)
 
 
@@ -123,7 +134,7 @@ def _draw_incidents(lot: _Lot, seed: int) -> Cluster:
     grace = lot.choice((10 * MINUTE, HOUR, HOUR, HOUR, DAY if lifetime > 7 * DAY else HOUR, None))
     settled = max(each.after for each in lot.arrivals) + 6 * HOUR
     for pool in dict.fromkeys([each.pool for each in lot.arrivals]):
-        lot.add(lot.choice(frame.incidents), settled, lifetime, pool)
+        lot.add_incident(frame.incidents, settled, lifetime, pool)
     start = MONDAY + (settled.days + lot.randint(1, lifetime.days)) * DAY
     exclusion = Period(start, start + lot.randint(1, lifetime.days * 2 // 3) * DAY)
     return Cluster(
@@ -142,14 +153,31 @@ class _Lot(Random):
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
         self.arrivals: list[Arrival] = []
+        self._for_soak_incidents = Random(f"{seed} soak incidents")
 
     def add(self, entry: Entry, earliest: timedelta, span: timedelta, pool: str = POOL) -> Object:
         """Draw the parameters of an entry and the time of its arrival. Return the parameters."""
         values = {key: self.choice(choices) for key, choices in entry.choices.items()}
-        name = f"{entry.situation.__name__.replace('_', '-')}-{len(self.arrivals)}"
-        after = earliest + self.randrange(span // MINUTE) * MINUTE
-        self.arrivals.append(Arrival(name, partial(entry.situation, **values), after, pool))
+        self._append(entry, values, earliest + self.randrange(span // MINUTE) * MINUTE, pool)
         return values
+
+    def add_incident(
+        self, incidents: list[Entry], earliest: timedelta, span: timedelta, pool: str
+    ) -> None:
+        """Add one of these incidents or of ``SOAK_INCIDENTS``, each with the same chance.
+
+        The latter have random numbers of their own, so they change no cluster that does not get one.
+        """
+        self.add(self.choice(incidents), earliest, span, pool)
+        lot = self._for_soak_incidents
+        entry = lot.choice([*incidents, *SOAK_INCIDENTS])
+        if entry in SOAK_INCIDENTS:
+            values = {key: lot.choice(choices) for key, choices in entry.choices.items()}
+            self._append(entry, values, self.arrivals.pop().after, pool)
+
+    def _append(self, entry: Entry, values: Object, after: timedelta, pool: str) -> None:
+        name = f"{entry.situation.__name__.replace('_', '-')}-{len(self.arrivals)}"
+        self.arrivals.append(Arrival(name, partial(entry.situation, **values), after, pool))
 
     def fill(
         self,

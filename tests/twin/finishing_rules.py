@@ -10,7 +10,7 @@ from simulator.cluster.controllers.images import MISSING_IMAGES, listed
 from simulator.cluster.durations import timedelta_of
 from simulator.cluster.objects import Obj, is_terminating, name_of
 from tests.twin.clusters import HOUR
-from tests.twin.standstill import uncalled_pages
+from tests.twin.standstill import outdated_since, uncalled_pages
 from tests.twin.timeline import Timeline, is_work, node_of
 
 
@@ -40,6 +40,26 @@ def _late_patches(run: Timeline) -> Iterator[str]:
         pods = (pod for pod in run.before("Pod", end) if is_work(pod) and node_of(pod) == node)
         if not any(_is_excuse(run, pod, end) for pod in pods):
             yield f"NodeClaim {name_of(claim)} was still there after {window.end:%a %d %b %H:%M}"
+
+
+def hours_to_patch_movable_nodes(run: Timeline) -> float:
+    """Return the longest time for which a node that could be moved has outlived the release of a good image.
+
+    A node's time begins again after each window at whose end one of its Pods could not be moved. If the
+    node is still there when the run ends, its time until then counts.
+    """
+    longest = 0.0
+    for uid, released in outdated_since(run).items():
+        life = run.life_of("NodeClaim", uid)
+        node = life[-1].obj.get("status", {}).get("nodeName")
+        since, gone = released, run.end_of(life)
+        for end in (each.end for each in run.cluster.windows if released < each.end < gone):
+            pods = (pod for pod in run.before("Pod", end) if is_work(pod) and node_of(pod) == node)
+            if any(_is_excuse(run, pod, end) for pod in pods):
+                since = end
+            longest = max(longest, (end - since) / HOUR)
+        longest = max(longest, (gone - since) / HOUR)
+    return longest
 
 
 def _is_excuse(run: Timeline, pod: Obj, at: datetime) -> bool:

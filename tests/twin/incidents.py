@@ -19,6 +19,7 @@ from tests.twin.catalogue import REPAIRS, Entry, delete_tag, entry
 from tests.twin.clusters import DAY, HOUR, MINUTE, POOL
 from tests.twin.timeline import (
     DO_NOT_DISRUPT,
+    DORMANT,
     GOOD_IMAGE,
     breaks,
     is_service,
@@ -30,6 +31,8 @@ from tests.twin.timeline import (
 )
 
 INCIDENTS: list[Entry] = []
+SOAK_INCIDENTS: list[Entry] = []
+"""The incidents in which the soak misleads: a bad image passes it, or a Pod fails on a good image."""
 
 
 @entry(INCIDENTS)
@@ -76,10 +79,14 @@ def leaking_image(app: App, repair: timedelta) -> None:
 @entry(INCIDENTS, repair=REPAIRS)
 def picky_runtime(app: App, repair: timedelta) -> None:
     """The node class gets an image whose runtime rejects the containers of every second service."""
+    _roll_out_fault(app, REJECTED_IMAGES, _every_second_image(app), repair)
+
+
+def _every_second_image(app: App) -> str:
     pods = (pod for pod in app.api.find("Pod") if is_service(pod))
     specs = (pod["spec"] for pod in pods if may_run_in(pod, app.pool))
     images = sorted({spec["containers"][0]["image"] for spec in specs})
-    _roll_out_fault(app, REJECTED_IMAGES, ",".join(images[1::2]), repair)
+    return ",".join(images[1::2])
 
 
 @entry(INCIDENTS, repair=REPAIRS)
@@ -105,9 +112,7 @@ def weak_image(app: App, repair: timedelta = 15 * MINUTE) -> None:
         app.after(app.until(9 * HOUR), meet_the_load)
 
     def meet_the_load() -> None:
-        states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
-        weak = {each["providerID"] for each in states if each.get("imageID") == app.name}
-        if weak:
+        if weak := _machines_with_image(app, app.name):
             pin = partial(_set_image, app, old_image)
             _break_new_nodes(
                 app, READY_AFTER, "never", repair, pin, also=weak, good_image=old_image
@@ -116,6 +121,80 @@ def weak_image(app: App, repair: timedelta = 15 * MINUTE) -> None:
             app.after(DAY, meet_the_load)
 
     app.after(app.until(20 * HOUR), release)
+
+
+@entry(SOAK_INCIDENTS, victims=("all", "some"))
+def weekend_image(app: App, victims: str = "all", repair: timedelta = 15 * MINUTE) -> None:
+    """An image arrives at 14:00, as on a Friday, and meets its first load at 09:00 three days later.
+
+    All Pods on it then fail, or those of every second service. The repair is to pin the old image.
+    """
+    old_image = app.api.get("KWOKNodeClass", app.pool)["spec"]["image"]
+
+    def release() -> None:
+        _set_image(app, app.name)
+        app.after(2 * DAY + app.until(9 * HOUR), meet_the_load)
+
+    def meet_the_load() -> None:
+        # Nodes that get the image later have no days without load, so their fault is not dormant.
+        weak = _machines_with_image(app, app.name)
+        for node in app.api.find("Node"):
+            if node["spec"]["providerID"] in weak:
+                app.annotate(node, DORMANT, stamp(app.now()))
+        fail()
+
+    def fail() -> None:
+        weak = _machines_with_image(app, app.name)
+        if not weak:
+            app.after(DAY, fail)
+            return
+        key, value = READY_AFTER, "never"
+        if victims == "some":
+            key, value = REJECTED_IMAGES, _every_second_image(app)
+        pin = partial(_set_image, app, old_image)
+        _break_new_nodes(app, key, value, repair, pin, also=weak, good_image=old_image)
+
+    app.after(app.until(14 * HOUR), release)
+
+
+@entry(SOAK_INCIDENTS)
+def failing_replica(app: App) -> None:
+    """A good image arrives. At noon, one of three replicas hangs on it, for reasons of its own.
+
+    Its replacement would be healthy on any node.
+    """
+
+    def fail() -> None:
+        machines = _machines_with_image(app, app.name)
+        nodes = {name_of(e) for e in app.api.find("Node") if e["spec"]["providerID"] in machines}
+        replica = next((pod for pod in app.pods() if node_of(pod) in nodes), None)
+        if replica is None:
+            app.after(DAY, fail)
+        else:
+            app.hang(replica)
+
+    def release() -> None:
+        new_image(app)
+        app.after(app.until(12 * HOUR), fail)
+
+    # Small replicas that keep apart land on the existing nodes, of which one is rotated first.
+    app.deploy(3, app.template("10m", affinity=_preferably_apart(app)))
+    app.after(6 * HOUR, release)
+
+
+def _machines_with_image(app: App, image: str) -> set[str]:
+    """Return the provider IDs of the nodes that have this image."""
+    states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
+    return {each["providerID"] for each in states if each.get("imageID") == image}
+
+
+def _preferably_apart(app: App) -> Object:
+    apart = {
+        "labelSelector": {"matchLabels": {"app": app.name}},
+        "topologyKey": "kubernetes.io/hostname",
+    }
+    preferred = [{"weight": 100, "podAffinityTerm": apart}]
+    return {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}}
 
 
 def _set_image(app: App, image: str) -> None:
@@ -168,7 +247,12 @@ def _break_new_nodes(
     for node in app.api.find("Node"):
         spoil(node)
     for pod in app.api.find("Pod"):
-        if is_service(pod) and is_serving(pod) and hits(pod):
+        if not (is_service(pod) and is_serving(pod) and hits(pod)):
+            continue
+        if key == REJECTED_IMAGES:
+            # That annotation stops only containers that have yet to be created.
+            app.hang(pod)
+        else:
             app.change_status(pod, unready)
 
 
@@ -233,12 +317,7 @@ def broken_tenant(app: App, lasts: timedelta) -> None:
 
     Some days later the app's team releases a fix, and tells nobody.
     """
-    apart = {
-        "labelSelector": {"matchLabels": {"app": app.name}},
-        "topologyKey": "kubernetes.io/hostname",
-    }
-    preferred = [{"weight": 100, "podAffinityTerm": apart}]
-    affinity = {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": preferred}}
+    affinity = _preferably_apart(app)
     app.deploy(len(app.api.find("Node")), app.template("10m", affinity=affinity, nodeSelector={}))
 
     def lose_image() -> None:

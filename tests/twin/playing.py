@@ -16,7 +16,7 @@ from forecast.consolidation_pause import consolidation_pause
 from forecast.nodepool_budgets import parse_disruption
 from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
-from hooks.names import STATE
+from hooks.names import ROTATE_NOW, STATE
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.policy import Policy
 from simulator.cluster.controller import Pace
@@ -25,6 +25,7 @@ from simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from simulator.cluster.objects import annotations_of, is_terminating
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
+from simulator.verdict.queries import REPAIR
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
@@ -55,7 +56,7 @@ def play(
 ) -> Timeline:
     """Return the history of the cluster. With ``exact``, no resync comes late, which takes minutes."""
     if setup is not Setup.NODEROTATION:
-        cluster = replace(cluster, reserve=timedelta(0))
+        cluster = replace(cluster, reserve=timedelta(0), follows_status=False)
     with (make_stage or TwinStage)(cluster) as stage, ExitStack() as stack:
         stage.cluster.clock.advance_to(MONDAY)
         for pool in cluster.pools:
@@ -190,6 +191,8 @@ class TwinStage(DirectStage):
             and not self._is_overdue(ahead[0])
         ):
             latest = max(latest, now + 2 * HOUR)
+        if self._has_urgent_request():
+            latest = min(latest, now + _LONGEST_POLL_DELAY)
         # A late sync would multiply the wait for the load balancers.
         latest = min((latest, *(end for end in self._waits_end if end > now)))
         # It would also prolong the outage of a Pod that a move is about to send back.
@@ -198,6 +201,11 @@ class TwinStage(DirectStage):
         # And an alert for a coming expiry would never fire.
         latest = min(latest, self._administrator.pager.due or latest)
         return min(now + 2 * (now - self._changed), min(latest, opens) if now < opens else latest)
+
+    def _has_urgent_request(self) -> bool:
+        """Return whether ``rotate --now`` or a repair lets a rotation start as in a window."""
+        pools = self.api.find("NodePool")
+        return any(key in annotations_of(pool) for pool in pools for key in (ROTATE_NOW, REPAIR))
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:
         oldest = min(map(time_of, self.api.find("NodeClaim")), default=self.now())

@@ -69,11 +69,51 @@ def report(results: Sequence[Result]) -> Iterator[str]:
         if not members:
             continue
         yield from ("", f"## Group {group.value}")
-        for part in (_description, medians_table, clusters_table, _losers, sums_table, _outliers):
+        for part in (
+            _description,
+            headlines,
+            medians_table,
+            clusters_table,
+            _losers,
+            sums_table,
+            _outliers,
+        ):
             yield from ("", *part(members))
     yield from ("", "## Outages of over an hour with noderotation", "")
     for result in results:
         yield from (f"seed {result.seed}: {outage}" for outage in result.long_outages)
+
+
+def headlines(results: Sequence[Result]) -> Iterator[str]:
+    """Yield the few figures by which the run with noderotation is judged, with the seeds behind them."""
+
+    def clusters(has_it: Callable[[Result], object], among: Sequence[Result] = results) -> str:
+        seeds = [each.seed for each in among if has_it(each)]
+        return f"{len(seeds)} of {len(among)} clusters: {seeds}"
+
+    def is_worse_off(result: Result) -> bool:
+        return has_a_workload_worse_off(result, Setup.ALONE)
+
+    def needs_a_command(result: Result) -> bool:
+        return result.value(_OURS, COMMANDS) > 0
+
+    totals = sums(results, _OURS)
+    starts = sum(each.starts_outside_windows for each in results)
+    where = clusters(lambda each: each.starts_outside_windows)
+    yield f"Rotations outside a window that no user requested: {starts}, in {where}"
+    yield f"{PAGES}: {totals[PAGES]}, in {clusters(lambda each: each.value(_OURS, PAGES))}"
+    nightly = [each for each in results if each.windows_a_week == 7 and each.hours_to_patch]
+    if nightly:
+        slowest = max(nightly, key=lambda each: each.hours_to_patch)
+        hours = f"{slowest.hours_to_patch:.1f} hours, in seed {slowest.seed}"
+        yield f"Longest time to patch a movable node with nightly windows: {hours}"
+    yield f"{OVER_MAX_AGE}: {totals[OVER_MAX_AGE]:,}"
+    yield f"A workload is worse off than with {Setup.ALONE.value} in {clusters(is_worse_off)}"
+    yield f"A command is needed in {clusters(needs_a_command)}"
+    if following := [each for each in results if each.follows_status]:
+        yield "Where the administrator does only what a page or status says:"
+        yield f"  A workload is worse off in {clusters(is_worse_off, following)}"
+        yield f"  A command is needed in {clusters(needs_a_command, following)}"
 
 
 def medians_table(results: Sequence[Result]) -> Iterator[str]:

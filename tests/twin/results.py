@@ -11,12 +11,12 @@ from pathlib import Path
 from simulator.cluster.scheduling.resources import amounts_of
 from tests.twin.clusters import Group, Setup
 from tests.twin.drawing import group_of
-from tests.twin.finishing_rules import unfinished_business
+from tests.twin.finishing_rules import hours_to_patch_movable_nodes, unfinished_business
 from tests.twin.measures import Outage, harm_by_workload, long_outages, measure
 from tests.twin.move_rules import limit_of
 from tests.twin.standstill import measure_standstill
 from tests.twin.timeline import Timeline, is_work, node_of
-from tests.twin.verdict import breaches
+from tests.twin.verdict import breaches, unrequested_starts_outside_windows
 
 
 @dataclass(frozen=True)
@@ -40,6 +40,11 @@ class Result:
     """The name of the settings that were forced on the cluster."""
     long_outages: list[str] = field(default_factory=list)
     """One sentence for each outage of over an hour in the run with noderotation."""
+    follows_status: bool = False
+    starts_outside_windows: int = 0
+    """The rotations that noderotation started outside the windows without a user's request."""
+    hours_to_patch: float = 0
+    """The longest time for which noderotation left a node that could be moved on an outdated image."""
 
     def has(self, name: str) -> bool:
         return all(name in each for each in self.measures.values())
@@ -77,6 +82,9 @@ def result_of(runs: Mapping[Setup, Timeline], variant: str = "") -> Result:
         harm={setup.value: harm_by_workload(run) for setup, run in runs.items()},
         variant=variant,
         long_outages=[_describe(ours, outage) for outage in long_outages(ours)],
+        follows_status=ours.cluster.follows_status,
+        starts_outside_windows=len(unrequested_starts_outside_windows(ours)),
+        hours_to_patch=hours_to_patch_movable_nodes(ours),
     )
 
 

@@ -110,17 +110,23 @@ def _measure_patches(run: Timeline) -> dict[str, float]:
     waits = sorted(hours_until_patched(run).values())
     if not waits:
         return {}
-    outdated_since: dict[str, datetime] = {}
-    for pool in run.cluster.pools:
-        for released in _releases(run, pool):
-            for life in _claims_at(run, pool, released):
-                outdated_since.setdefault(uid_of(life[0].obj), released)
-    spans = (run.end_of(run.life_of("NodeClaim", uid)) - at for uid, at in outdated_since.items())
+    outdated = outdated_since(run).items()
+    spans = (run.end_of(run.life_of("NodeClaim", uid)) - at for uid, at in outdated)
     return {
         MOST_PATCHED: waits[ceil(0.9 * len(waits)) - 1],
         ALL_PATCHED: waits[-1],
         UNPATCHED: sum(span / HOUR for span in spans),
     }
+
+
+def outdated_since(run: Timeline) -> dict[str, datetime]:
+    """Return when the release of a good image first made each NodeClaim outdated, by the NodeClaim's UID."""
+    found: dict[str, datetime] = {}
+    for pool in run.cluster.pools:
+        for released in _releases(run, pool):
+            for life in _claims_at(run, pool, released):
+                found.setdefault(uid_of(life[0].obj), released)
+    return found
 
 
 def hours_until_patched(run: Timeline) -> dict[str, float]:

@@ -11,10 +11,16 @@ from click.testing import CliRunner
 from tests.support.known_failures import KnownFailure, unexpected
 from tests.twin.__main__ import main
 from tests.twin.clusters import Group, Setup
-from tests.twin.measures import OUTAGE
-from tests.twin.report import clusters_table, has_a_workload_worse_off, medians_table, sums_table
+from tests.twin.measures import OUTAGE, OVER_MAX_AGE
+from tests.twin.report import (
+    clusters_table,
+    has_a_workload_worse_off,
+    headlines,
+    medians_table,
+    sums_table,
+)
 from tests.twin.results import Result
-from tests.twin.standstill import ALL_PATCHED
+from tests.twin.standstill import ALL_PATCHED, COMMANDS, PAGES
 
 
 def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
@@ -30,7 +36,7 @@ def result(seed: int, *hours: int, breaches: tuple[str, ...] = ()) -> Result:
         windows_a_week=2,
         default_consolidation=True,
         breaches=list(breaches),
-        measures={setup: {OUTAGE: each} for setup, each in seconds.items()},
+        measures={setup: {OUTAGE: each, PAGES: 0, COMMANDS: 0} for setup, each in seconds.items()},
         harm={setup: {"web": {OUTAGE: each}} for setup, each in seconds.items()},
     )
 
@@ -54,6 +60,23 @@ def test_an_unfinished_rollout_counts_and_a_cluster_without_a_new_image_does_not
 def test_a_workload_is_compared_with_each_opponent() -> None:
     assert has_a_workload_worse_off(result(1, 2, 1, 2), Setup.ALONE)
     assert not has_a_workload_worse_off(result(1, 2, 1, 2), Setup.TUNED)
+
+
+def test_the_headlines_name_the_seeds_behind_each_figure() -> None:
+    troubled = replace(result(2, 2, 1, 1), follows_status=True, starts_outside_windows=3)
+    troubled.measures[Setup.NODEROTATION.value] |= {PAGES: 2, COMMANDS: 4, OVER_MAX_AGE: 1200}
+    nightly = replace(result(1, 0, 0, 0), windows_a_week=7, hours_to_patch=50)
+    assert list(headlines([nightly, replace(troubled, hours_to_patch=300)])) == [
+        "Rotations outside a window that no user requested: 3, in 1 of 2 clusters: [2]",
+        "Pages: 2, in 1 of 2 clusters: [2]",
+        "Longest time to patch a movable node with nightly windows: 50.0 hours, in seed 1",
+        "Node-hours over maxAge: 1,200",
+        "A workload is worse off than with Stock Karpenter in 1 of 2 clusters: [2]",
+        "A command is needed in 1 of 2 clusters: [2]",
+        "Where the administrator does only what a page or status says:",
+        "  A workload is worse off in 1 of 1 clusters: [2]",
+        "  A command is needed in 1 of 1 clusters: [2]",
+    ]
 
 
 def test_saved_results_are_judged_again_and_a_rerun_replaces_its_seed(tmp_path: Path) -> None:

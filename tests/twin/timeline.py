@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from functools import cached_property
-from itertools import groupby
+from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -31,6 +31,7 @@ from simulator.cluster.objects import (
     uid_of,
 )
 from simulator.cluster.store.storage import StoreEvent
+from simulator.verdict.queries import anchors
 from tests.twin.clusters import POOL, Cluster
 
 NEEDS = "example.com/needs"
@@ -41,6 +42,8 @@ BY_HAND = "example.com/deleted-by-hand"
 """On a NodeClaim: the administrator has deleted it."""
 GOOD_IMAGE = "example.com/good-image"
 """On a node class: the latest image that was released as a patch, and that has no fault."""
+DORMANT = "example.com/dormant-until"
+"""On a Node: until when its fault was hidden by days without load, which no soak could have waited out."""
 OWN_ALARM = "WorkloadsFail"
 """The name of the alert that a team has without noderotation, for lasting outages and crash loops."""
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
@@ -178,6 +181,16 @@ class Command(NamedTuple):
 
     at: datetime
     text: str
+    error: str = ""
+    """Why a command that noderotation has advised did not work."""
+
+
+class Attempt(NamedTuple):
+    """The start of a rotation, whatever its outcome. ``pool`` is the NodePool that records the start."""
+
+    claim: str
+    at: datetime
+    pool: Obj
 
 
 @dataclass(frozen=True)
@@ -360,6 +373,15 @@ class Timeline:
         """The Nodes that break workloads, by name."""
         bad = (life for life in self.lives("Node") if is_bad(life[-1].obj))
         return {name_of(life[0].obj): life for life in bad}
+
+    @cached_property
+    def attempts(self) -> list[Attempt]:
+        found = []
+        for life in self.lives("NodePool"):
+            for before, after in pairwise(life):
+                begun = {*anchors(after.obj).values()} - {*anchors(before.obj).values()}
+                found += [Attempt(claim, after.at, after.obj) for claim in sorted(begun)]
+        return found
 
     @cached_property
     def drains(self) -> list[Drain]:

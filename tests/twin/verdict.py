@@ -15,6 +15,9 @@ from simulator.cluster.objects import (
     name_of,
     namespace_of,
 )
+from simulator.verdict.history import Change
+from simulator.verdict.launches import excessive_launches
+from simulator.verdict.repairs import fails_because_of
 from simulator.verdict.windows import is_requested_now
 from tests.twin.clusters import DAY, HOUR, MINUTE, Cluster, Period
 from tests.twin.feature_rules import load_balancer_faults, lost_last_replicas
@@ -26,12 +29,15 @@ from tests.twin.move_rules import (
 )
 from tests.twin.timeline import (
     DO_NOT_DISRUPT,
+    DORMANT,
     LASTING,
+    Attempt,
     Drain,
     Move,
     Stop,
     Timeline,
     breaks,
+    is_bad,
     is_protected,
     is_service,
     is_serving,
@@ -64,6 +70,8 @@ def breaches(ours: Timeline, alone: Timeline) -> list[str]:
         "evicted": long_outages_after_evictions(ours),
         "neighbour": neighbours_lost_to_successors(ours),
         "returned": needless_returns(ours),
+        "launched": _launch_loops(ours),
+        "advice": _failed_advice(ours),
     }
     return [f"{rule}: {text}" for rule, found in rules.items() for text in found]
 
@@ -281,7 +289,7 @@ def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
     """Return the rotations that stopped a healthy Pod whose replacement was then broken by its node."""
     pods = (life[-1].obj for life in run.lives("Pod"))
     on_bad_nodes = (pod for pod in pods if is_service(pod) and node_of(pod) in run.bad_nodes)
-    victims = [pod for pod in on_bad_nodes if breaks(run.bad_nodes[node_of(pod)][-1].obj, pod)]
+    victims = [pod for pod in on_bad_nodes if _was_doomed(run.bad_nodes[node_of(pod)][-1].obj, pod)]
 
     def replaces(pod: Obj, stop: Stop) -> bool:
         during = stop.by.at - MINUTE <= time_of(pod) <= stop.at + MINUTE
@@ -291,6 +299,14 @@ def nodes_lost_to_bad_nodes(run: Timeline) -> list[Drain]:
     lost = (stop.by.node for stop in stops if any(replaces(pod, stop) for pod in victims))
     drains = {drain.node: drain for drain in run.drains}
     return [drains[node] for node in dict.fromkeys(lost)]
+
+
+def _was_doomed(node: Obj, pod: Obj) -> bool:
+    """Return whether the Node breaks the Pod, and a soak could have shown that before the Pod's creation."""
+    hidden_until = annotations_of(node).get(DORMANT)
+    if hidden_until is not None and time_of(pod) < datetime.fromisoformat(hidden_until):
+        return False
+    return breaks(node, pod)
 
 
 def _is_healthy(pod: Obj) -> bool:
@@ -315,13 +331,15 @@ def _cost_of_bad_nodes(run: Timeline) -> Iterator[str]:
 def _untimely_rotations(run: Timeline) -> Iterator[str]:
     """Yield each rotation that started outside the windows, or that gained nothing."""
     cluster = run.cluster
+    for attempt in unrequested_starts_outside_windows(run):
+        if not _is_repair(run, attempt):
+            when = f"{attempt.at:%a %d %b %H:%M}"
+            yield f"the rotation of NodeClaim {attempt.claim} started outside the windows, on {when}"
     for drain in (drain for drain in run.drains if drain.rotated):
         started = _start_of(run, drain)
         if _was_requested_now(run, drain, started):
             continue
         window = max(each for each in cluster.windows if each.start <= started)
-        if started >= window.end and not _is_harmless_trial(run, drain, started):
-            yield f"the rotation of {drain} started outside the windows"
         may_follow_drift = cluster.features.get("rotateDrifted") or run.is_halted(
             started, drain.pool
         )
@@ -349,14 +367,54 @@ def _gains_nothing(cluster: Cluster, drain: Drain, window: Period, age: timedelt
     return window.start < own and _last_window(cluster, drain.at + age).start <= own
 
 
-def _is_harmless_trial(run: Timeline, drain: Drain, started: datetime) -> bool:
-    """Return whether the rotation replaced a bad node of a halted NodePool on which no Pod was Ready."""
-    # The crash that lets the rotation start can have the same time as the start.
-    pods = (
-        p for p in run.before("Pod", started + timedelta.resolution) if node_of(p) == drain.node
-    )
-    is_idle = not any(is_work(pod) and is_serving(pod) for pod in pods)
-    return is_idle and drain.node in run.bad_nodes and run.is_halted(started, drain.pool)
+def unrequested_starts_outside_windows(run: Timeline) -> list[Attempt]:
+    """Return the rotations that started outside the windows without ``rotate --now``, including repairs."""
+    found = []
+    for attempt in run.attempts:
+        if any(start <= attempt.at < end for start, end in run.cluster.windows):
+            continue
+        if not is_requested_now(attempt.pool, attempt.claim, attempt.at):
+            found.append(attempt)
+    return found
+
+
+def _is_repair(run: Timeline, attempt: Attempt) -> bool:
+    """Return whether the node was bad and Drifted, and a Pod had failed on it.
+
+    The rule knows the faults of the run, and does not read what noderotation has recorded about a repair.
+    """
+    # The change that lets the rotation start can have the same time as the start.
+    (claims,) = (life for life in run.lives("NodeClaim") if name_of(life[0].obj) == attempt.claim)
+    *_, claim = (each.obj for each in claims if each.at <= attempt.at)
+    name = claim.get("status", {}).get("nodeName")
+    if name not in run.bad_nodes or not is_true(claim, "Drifted"):
+        return False
+    spoiled = run.bad_nodes[name].first(is_bad)
+    if spoiled is None or spoiled.at > attempt.at:
+        return False
+    for life in (life for life in run.lives("Pod") if node_of(life[-1].obj) == name):
+        versions = [each.obj for each in life if spoiled.at <= each.at <= attempt.at]
+        versions += filter(None, [life.before(spoiled.at)])
+        if any(node_of(pod) and fails_because_of(spoiled.obj, pod) for pod in versions):
+            return True
+    return False
+
+
+def _launch_loops(run: Timeline) -> Iterator[str]:
+    """Yield an hour in which noderotation caused more launches than the NodePool's size justifies."""
+    changes = [
+        Change(each.at.timestamp(), each.revision, each.resource.kind, each.type, each.obj)
+        for each in run.changes
+        if each.resource.kind in {"NodePool", "NodeClaim", "Node"}
+    ]
+    for pool in run.cluster.pools:
+        yield from excessive_launches(changes, pool)
+
+
+def _failed_advice(run: Timeline) -> Iterator[str]:
+    for command in run.commands:
+        if command.error:
+            yield f"`{command.text}` failed on {command.at:%a %d %b %H:%M}: {command.error}"
 
 
 def _start_of(run: Timeline, drain: Drain) -> datetime:
