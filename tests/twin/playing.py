@@ -25,7 +25,7 @@ from simulator.cluster.karpenter.disruption.loops import END_LOOPS
 from simulator.cluster.objects import annotations_of, is_terminating
 from simulator.cluster.store.store import StoreEvent
 from simulator.demo import installation
-from simulator.verdict.queries import REPAIR
+from simulator.verdict.queries import REPAIR, record_in
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
@@ -204,8 +204,12 @@ class TwinStage(DirectStage):
 
     def _has_urgent_request(self) -> bool:
         """Return whether ``rotate --now`` or a repair lets a rotation start as in a window."""
-        pools = self.api.find("NodePool")
-        return any(key in annotations_of(pool) for pool in pools for key in (ROTATE_NOW, REPAIR))
+        for pool in self.api.find("NodePool"):
+            for key in (ROTATE_NOW, REPAIR):
+                request = record_in(annotations_of(pool).get(key))
+                if request.get("claims") and request.get("until", "") > stamp(self.now()):
+                    return True
+        return False
 
     def _has_ample_time(self, windows: Sequence[Period]) -> bool:
         oldest = min(map(time_of, self.api.find("NodeClaim")), default=self.now())
