@@ -40,24 +40,27 @@ from tests.telemetry.halts import HALT, PRESENT, RETURN, TROUBLE
 
 KNOWN = (*definitions.HOOK_SERVER_METRICS, *definitions.EVICTION_SERVER_METRICS)
 SERIES = {name: labels for metric in KNOWN for name, labels in series_of(metric).items()}
+INCIDENT = "nodepool:noderotation_incident:page"
 RECORDED = {
     "nodepool_outcome:noderotation_completed:increase1h": ("nodepool", "outcome"),
     "nodepool:noderotation_returns:increase1h": ("nodepool",),
     "nodepool:noderotation_nothing_to_do:timestamp": ("nodepool",),
     "nodepool:noderotation_getting_on:timestamp": ("nodepool",),
     "nodepool:noderotation_running:last": ("nodepool",),
+    INCIDENT: ("node", "nodepool", "returned_at", "workload", "workload_namespace"),
 }
 VALUES = {
     "result": {"sent", "failed"},
     "outcome": {SUCCESS, FAILURE, EXPIRED, *Outcome},
     "last": {"true", "false"},
+    "incident": {"true", "false"},
     "phase": {SURGE_WAIT, DRAIN},
     "reason": {*Reason},
     "hook": {names.SYNC_NODEPOOL},
     "status": {"200"},
     "nodepool": {".*", "api"},
     # tests/monitoring_files.py puts this value into each query of an alert's description.
-    "node": {"api", "none"},
+    "node": {"api", "none", ""},
     "returned_at": {"api"},
 }
 """The values that a query may match for each label."""
@@ -165,7 +168,10 @@ def test_a_query_names_only_what_is_exported_and_its_labels(query: Query) -> Non
         for label, value in one.matchers:
             assert label in known[one.metric], (one.metric, label)
             assert set(value.split("|")) <= VALUES[label], (one.metric, label, value)
-        assert grouped_by(query.text) - {"le"} <= set(known[one.metric])
+    # The incident's rule chooses between series that have different labels. Each line has one of them.
+    for part in query.text.splitlines() if query.where == INCIDENT else [query.text]:
+        for one in selectors(part):
+            assert grouped_by(part) - {"le"} <= set(known[one.metric])
 
 
 NEAREST = ("NodeRotationDeadlineNear", definitions.DEADLINE_SLACK.name)
@@ -190,8 +196,10 @@ def test_gauges_are_taken_as_the_highest_of_the_replicas_and_counts_as_their_sum
 @pytest.mark.parametrize("alert", ALERTS)
 def test_an_alert_speaks_of_labels_that_it_has(alert: str) -> None:
     rule = ALERTS[alert]
+    # The alerts aggregate the incident's series, so they keep only some of its labels.
+    whole = (one for one in selectors(rule["expr"]) if one.metric != INCIDENT)
     kept = grouped_by(rule["expr"]) | {
-        label for one in selectors(rule["expr"]) for label in RECORDED.get(one.metric, ())
+        label for one in whole for label in RECORDED.get(one.metric, ())
     }
     spoken = set(re.findall(r"\$labels\.(\w+)", " ".join(rule["annotations"].values())))
     assert spoken <= kept

@@ -131,6 +131,10 @@ MOVE_NOT_PERMITTED: Final = _gauge(
 LONG_HOLD: Final = _gauge(
     "long_hold", "1 while a hold has lasted for a whole maintenance window, or for a day."
 )
+HALT_URGENT: Final = _gauge(
+    "halt_urgent",
+    "1 while the NodePool is halted, and its image or template has not been corrected.",
+)
 HALT_INFO: Final = Metric(
     "noderotation_halt_info",
     "gauge",
@@ -146,7 +150,7 @@ RETURN_INFO: Final = Metric(
 FAILED_WORKLOAD: Final = Metric(
     "noderotation_failed_workload_urgent",
     "gauge",
-    ("nodepool", "node", "returned_at", "workload_namespace", "workload", "urgency"),
+    ("nodepool", "node", "returned_at", "workload_namespace", "workload", "urgency", "incident"),
     "For each workload that has failed in a move or a drain, 1 if it needs a person at once, otherwise 0.",
 )
 PRESENT: Final = Metric(
@@ -289,6 +293,7 @@ POOL_GAUGES: Final = (
     SOAKING_MOVES,
     MOVE_NOT_PERMITTED,
     LONG_HOLD,
+    HALT_URGENT,
 )
 """The gauges that are recomputed in every sync of a NodePool."""
 HOOK_SERVER_METRICS: Final = (

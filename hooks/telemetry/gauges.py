@@ -59,6 +59,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.SOAKING_MOVES: figures.soaking_moves,
         definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
         definitions.LONG_HOLD: figures.long_hold,
+        definitions.HALT_URGENT: figures.halt_urgent,
     }
 
 
@@ -94,6 +95,7 @@ def trouble_labels_of(trouble: Trouble) -> tuple[str, ...]:
         "unknown" if workload is None else workload.namespace,
         "unknown" if workload is None else workload.title,
         trouble.urgency.value,
+        "true" if trouble.in_incident else "false",
     )
     return tuple(value[:MAX_LABEL_LENGTH] for value in values)
 

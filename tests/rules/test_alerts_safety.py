@@ -76,7 +76,7 @@ def warned(reason: str) -> Decision:
 @pytest.mark.parametrize(
     ("figures", "after", "fired"),
     [
-        (replace(AT_REST, halt=HALT), 0, halted()),
+        (replace(AT_REST, halt=HALT, halt_urgent=True), 0, halted()),
         (replace(AT_REST, drift_loop=True), 0, DRIFT_LOOP),
         (replace(AT_REST, health_unknown=True), 15, HEALTH_UNKNOWN),
     ],
@@ -93,10 +93,10 @@ def test_a_state_that_one_replica_has_seen_fires_while_it_lasts(
 
 
 def test_a_page_begins_with_what_the_replica_with_the_latest_sync_has_seen(tmp_path: Path) -> None:
-    story, _, second = begun(replace(AT_REST, halt=HALT, present=PRESENT))
+    story, _, second = begun(replace(AT_REST, halt=HALT, halt_urgent=True, present=PRESENT))
     step = NextStep(Action.WAIT, "Wait:", "noderotation status api --watch")
     later = replace(PRESENT, at=PRESENT.at + timedelta(minutes=30), workloads=(), step=step)
-    second.pass_over(replace(AT_REST, halt=HALT, present=later))
+    second.pass_over(replace(AT_REST, halt=HALT, halt_urgent=True, present=later))
     story.minutes(5)
     before = "Down now: StatefulSet shop/db. Rotations are halted. Next step: Pin the image. "
     after = (
@@ -108,8 +108,8 @@ def test_a_page_begins_with_what_the_replica_with_the_latest_sync_has_seen(tmp_p
 
 def test_replicas_that_disagree_on_the_first_deadline_fire_one_alert(tmp_path: Path) -> None:
     story, first, second = begun()
-    first.pass_over(replace(AT_REST, halt=HALT))
-    second.pass_over(replace(AT_REST, halt=replace(HALT, deadline=HALT.at)))
+    first.pass_over(replace(AT_REST, halt=HALT, halt_urgent=True))
+    second.pass_over(replace(AT_REST, halt=replace(HALT, deadline=HALT.at), halt_urgent=True))
     story.minutes(5)
     judged(tmp_path, story, {33: [halted("2026-11-29T19:30:00Z")]})
 
@@ -117,7 +117,7 @@ def test_replicas_that_disagree_on_the_first_deadline_fire_one_alert(tmp_path: P
 def test_a_halt_that_lasts_for_days_fires_only_its_own_alert(tmp_path: Path) -> None:
     story, first, _ = begun(DUE)
     first.count(warned(names.VERIFICATION_HAS_FAILED))
-    shown(story, replace(IN_WINDOW, halt=HALT), Reason.HALTED)
+    shown(story, replace(IN_WINDOW, halt=HALT, halt_urgent=True), Reason.HALTED)
     story.minutes(2 * DAY + HOUR)
     judged(tmp_path, story, {minute: [halted()] for minute in (35, 3 * HOUR, 2 * DAY + HOUR)})
 

@@ -63,6 +63,7 @@ WHOLE = PoolGauges(
     returns=(RETURN,),
     troubles=(TROUBLE,),
     long_hold=True,
+    halt_urgent=True,
     soaking_moves=1,
     move_not_permitted=True,
     drift_loop=True,
@@ -181,6 +182,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_soaking_moves": 1,
         "noderotation_move_not_permitted": 1,
         "noderotation_long_hold": 1,
+        "noderotation_halt_urgent": 1,
     }
     assert tuple(gauge_values_of(WHOLE)) == definitions.POOL_GAUGES
 

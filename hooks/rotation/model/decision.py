@@ -134,6 +134,8 @@ class Trouble(NamedTuple):
     urgency: Urgency
     returned_at: datetime | None = None
     """The time of the first standing return to that Node, which a retry does not change."""
+    in_incident: bool = False
+    """Whether a faulty image or template is to blame. All such workloads share one page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,6 +176,8 @@ class PoolGauges:
     """Whether a rotation or a verification waits because the health of a workload cannot be determined."""
     halt: FailedRotations | None = None
     """The failures that have halted the NodePool, or None if the NodePool is not halted."""
+    halt_urgent: bool = False
+    """Whether the NodePool is halted, and its image or template has not been corrected."""
     returns: tuple[Return, ...] = ()
     """The latest return of each node whose move went back, and that has not been rotated since."""
     troubles: tuple[Trouble, ...] = ()

@@ -27,6 +27,7 @@ from hooks.rotation.policy.governance import GovernanceKind
 from hooks.rotation.policy.schedule import deadline, effective_max_age
 from hooks.rotation.policy.windows import DAY, next_opening, open_occurrence
 from hooks.rotation.reports.failed_workloads import find_troubles
+from hooks.rotation.reports.incident import is_halt_urgent
 from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.reports.present.workloads import recorded_failures
 from hooks.rotation.reports.verifications import (
@@ -114,6 +115,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         ),
         canary=canary_of(pool) is not None,
         halt=halt_of(pool, policy),
+        halt_urgent=is_halt_urgent(view),
         move_not_permitted=policy.move_first and bool(pool.move_problem),
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),

@@ -102,10 +102,39 @@ spec:
     - name: noderotation.alerts
       interval: 1m
       rules:
+        # One series for each NodePool whose faulty image or template needs a person. The first cause sets its labels,
+        # and they stay until the last cause is gone, so that one incident pages once. The label `node` selects the
+        # alert: it is missing for a halt, and "none" for a workload without a way back.
+        #
+        # A workload that has paged before the image was blamed keeps its page. This rule is in the alerts' group, so
+        # that they see its result in the same evaluation. An older replica exports only noderotation_halted.
+        - record: nodepool:noderotation_incident:page
+          expr: |
+            (
+              nodepool:noderotation_incident:page
+              or on (nodepool)
+              topk by (nodepool) (1,
+                max by (nodepool, node, returned_at, workload_namespace, workload) (noderotation_failed_workload_urgent{incident="true"}) == 1
+                and on (nodepool, node, workload) noderotation_failed_workload_urgent offset 15m == 1
+              )
+              or on (nodepool)
+              max by (nodepool) (noderotation_halt_urgent or noderotation_halted) == 1
+              or on (nodepool)
+              topk by (nodepool) (1,
+                max by (nodepool, node, returned_at, workload_namespace, workload) (noderotation_failed_workload_urgent{incident="true"}) == 1
+              )
+            )
+            and on (nodepool)
+            (
+              max by (nodepool) (noderotation_halt_urgent or noderotation_halted) == 1
+              or
+              max by (nodepool) (noderotation_failed_workload_urgent{incident="true"}) == 1
+            )
+
         - alert: NodeRotationHalted
           # The description queries the details of the halt. If the details were labels of the alert, each change of
           # the first deadline would resolve the alert and fire a new one.
-          expr: max by (nodepool) (noderotation_halted) == 1
+          expr: max by (nodepool) (nodepool:noderotation_incident:page{node=""})
           labels:
             severity: critical
           annotations:
@@ -123,7 +152,9 @@ spec:
           # The delay gives a Pod that was sent back the time to start. An older replica does not say what is urgent, so
           # each of its returns counts. The label has the time of the first return, so that a retry does not page again.
           expr: |
-            max by (nodepool, node, returned_at) (noderotation_failed_workload_urgent{node!="none"}) == 1
+            max by (nodepool, node, returned_at) (nodepool:noderotation_incident:page{node!="", node!="none"})
+            or
+            max by (nodepool, node, returned_at) (noderotation_failed_workload_urgent{node!="none", incident!="true"}) == 1
             or
             (
               max by (nodepool, node, returned_at) (noderotation_return_info) == 1
@@ -138,31 +169,38 @@ spec:
               {{ with query (printf "topk(1, max by (workloads, stopped_by, next_step) (noderotation_present_timestamp{nodepool=%q}))" $labels.nodepool) }}{{ with first . }}{{ .Labels.workloads }}
               {{ .Labels.stopped_by }} Next step: {{ .Labels.next_step }} {{ end }}{{ end }}For details, run
               `noderotation status {{ $labels.nodepool }}`.
-              {{ range query (printf "max by (workload, urgency) (noderotation_failed_workload_urgent{nodepool=%q,node=%q} == 1)" $labels.nodepool $labels.node) | sortByLabel "workload" }}{{ .Labels.workload }}
+              {{ range query (printf "max by (workload, urgency) (noderotation_failed_workload_urgent{nodepool=%q} == 1)" $labels.nodepool) | sortByLabel "workload" }}{{ .Labels.workload }}
               {{ if eq .Labels.urgency "WorkloadDown" }}is down.{{ else if eq .Labels.urgency "RevisionAtFault" }}fails on the new image or
-              template.{{ else }}cannot move, and its node expires within three days.{{ end }} {{ end }}noderotation keeps Node
-              {{ $labels.node }} of NodePool
-              {{ $labels.nodepool }}.{{ with query (printf "max by (returned_at, expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q})" $labels.nodepool $labels.node) | sortByLabel "returned_at" }}{{ with first . }}
+              template.{{ else }}cannot move, and its node expires within three days.{{ end }} {{ end }}{{ with query (printf "max by (returned_at, expires_at, cause) (noderotation_return_info{nodepool=%q,node=%q})" $labels.nodepool $labels.node) | sortByLabel "returned_at" }}{{ with first . }}noderotation
+              keeps Node {{ $labels.node }} of NodePool {{ $labels.nodepool }}.
               The move went back at {{ .Labels.returned_at }}. Node expiry: {{ .Labels.expires_at }}. {{ .Labels.cause }}{{ end }}{{ end }}
             runbook_url: docs/runbook.md#noderotationmovereturned
 
         - alert: NodeRotationWorkloadDown
-          # A workload without a way back has no node. During a halt, only NodeRotationHalted reports such workloads.
-          expr: max by (nodepool, workload_namespace, workload) (noderotation_failed_workload_urgent{node="none"}) == 1
+          # A workload without a way back has no node. The delay also covers the gap between two repairs.
+          expr: |
+            max by (nodepool, workload_namespace, workload) (nodepool:noderotation_incident:page{node="none"})
+            or
+            max by (nodepool, workload_namespace, workload) (noderotation_failed_workload_urgent{node="none", incident!="true"}) == 1
           for: 15m
           labels:
             severity: critical
           annotations:
             summary: "{{ $labels.workload }} is down after a rotation."
             description: >-
-              {{ $labels.workload }} has no working Pod, after a rotation in NodePool {{ $labels.nodepool }}.
+              {{ range query (printf "max by (workload) (noderotation_failed_workload_urgent{nodepool=%q,urgency='WorkloadDown'})" $labels.nodepool) | sortByLabel "workload" }}{{ .Labels.workload }}
+              has no working Pod. {{ end }}That follows a rotation in NodePool {{ $labels.nodepool }}.
               {{ with query (printf "topk(1, max by (workloads, stopped_by, next_step) (noderotation_present_timestamp{nodepool=%q}))" $labels.nodepool) }}{{ with first . }}Next step:
               {{ .Labels.next_step }} {{ end }}{{ end }}For details, run `noderotation status {{ $labels.nodepool }}`, or
               `kubectl describe pods -n {{ $labels.workload_namespace }}`.
             runbook_url: docs/runbook.md#noderotationworkloaddown
 
         - alert: NodeRotationWorkloadFailed
-          expr: max by (nodepool, workload_namespace, workload) (noderotation_failed_workload_urgent)
+          # A team cannot fix a workload that is down on a faulty node.
+          expr: |
+            max by (nodepool, workload_namespace, workload) (
+              noderotation_failed_workload_urgent unless noderotation_failed_workload_urgent{node="none", incident="true"}
+            )
           labels:
             severity: warning
           annotations:
@@ -319,11 +357,11 @@ spec:
 
         - alert: NodeRotationCandidatesLeft
           # The threshold is at least two days, even if windows open more often than daily or never close. A halted
-          # NodePool is excluded, because NodeRotationHalted already reports it.
+          # NodePool is excluded while its halt pages.
           expr: |
             time() - nodepool:noderotation_nothing_to_do:timestamp
               > 2 * clamp_min(max by (nodepool) (noderotation_window_period_seconds), 86400)
-            unless on (nodepool) max by (nodepool) (noderotation_halted) == 1
+            unless on (nodepool) max by (nodepool) (noderotation_halt_urgent or noderotation_halted) == 1
           labels:
             severity: warning
           annotations:

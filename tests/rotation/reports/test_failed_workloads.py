@@ -134,11 +134,12 @@ def test_a_workload_without_a_way_back_is_reported_until_it_has_recovered() -> N
     assert after_drain([WEB]) == ()
 
 
-def test_a_halt_reports_its_workloads_itself() -> None:
+def test_the_workloads_of_a_halt_belong_to_its_incident() -> None:
     record = Unrecovered((Broken(WEB, "old", NOW),))
     marks = ours(unrecovered=to_annotation(record), verification_failed=to_annotation(HALT))
     world = (policy(), pool(marks=marks), deployment("web"), web(ready=False))
-    assert find_troubles(View(*observe("4h", *world))) == ()
+    (trouble,) = find_troubles(View(*observe("4h", *world)))
+    assert trouble == Trouble("", WEB, Urgency.WORKLOAD_DOWN, in_incident=True)
 
 
 def test_only_the_latest_workloads_are_read() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Final
 
 from hooks.rotation.context import View
@@ -13,10 +12,10 @@ from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
-from hooks.rotation.model.reader import ReadError, budgets_of
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.move.repairs import rotation_of
+from hooks.rotation.reports.incident import is_refused
 from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
 from hooks.rotation.reports.present.workloads import moves_in_progress
 from hooks.rotation.state.halt import name_workloads
@@ -92,7 +91,7 @@ def _deletions_of_dead_pods(view: View, down: Sequence[WorkloadState]) -> Iterat
     draining = {claim.node_name for claim in broken if claim.deleting}
     for state in down:
         dead = [pod for pod in state.failing if pod.node_name in draining and not pod.ready]
-        if refused := [pod.name for pod in dead if _is_refused(view, pod)]:
+        if refused := [pod.name for pod in dead if is_refused(view, pod)]:
             text = (
                 "The faulty node is being drained, but a PodDisruptionBudget refuses to evict the dead Pods"
                 f" of {state.workload.title}. Delete them, or wait for the node's terminationGracePeriod:"
@@ -107,13 +106,7 @@ def _is_stranded(view: View, entry: Return, pod: Pod) -> bool:
         return False
     if all(lane.anchor != entry.claim for lane in view.pool.active_lanes):
         return True
-    return _is_refused(view, pod)
-
-
-def _is_refused(view: View, pod: Pod) -> bool:
-    with suppress(ReadError):
-        return bool(refusing_budgets(pod, budgets_of(view.failures_reader, (pod,))))
-    return False
+    return is_refused(view, pod)
 
 
 def _about_workload(view: View, state: WorkloadState) -> NextStep:
