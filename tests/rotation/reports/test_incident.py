@@ -10,10 +10,12 @@ import pytest
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Trouble, Urgency
 from hooks.rotation.model.moves import Returns
+from hooks.rotation.model.present import Action
 from hooks.rotation.model.records import Broken, Unrecovered
 from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.incident import is_halt_urgent
+from hooks.rotation.reports.present.report import present_of
 from hooks.rotation.state.records import to_annotation
 from tests.forecast.dumps import NOW, Object, at, budget, deployment, node, ours, policy, pool
 from tests.rotation.reports.test_failed_workloads import OWN_FAULT, WEB, web, went_back
@@ -104,3 +106,15 @@ def test_a_halt_is_urgent_until_a_node_shows_another_image(image: str, *, is_urg
     halted = pool(marks=ours(verification_failed=to_annotation(halt)))
     assert is_halt_urgent(View(*observe("4h", policy(), halted, newest))) is is_urgent
     assert not is_halt_urgent(View(*observe("4h", policy(), pool(), newest)))
+
+
+@pytest.mark.parametrize(("grace", "action"), [("1h", Action.WAIT), (None, Action.DELETE_POD)])
+def test_the_page_for_a_blocked_drain_says_to_delete_the_dead_pod(
+    grace: str | None, action: Action
+) -> None:
+    repairs = Repairs(NOW, NOW + timedelta(hours=12), frozenset("a"), frozenset("a"))
+    repairing = pool(marks=ours(repair=to_annotation(repairs), active_rotation="a"))
+    closed = budget("web") | {"status": {"disruptionsAllowed": 0, "desiredHealthy": 1}}
+    drained = node("a", "200h", grace=grace, deleted="3h50m")
+    world = (policy(), repairing, FIRST, drained, deployment("web"), dead_pod(), closed)
+    assert present_of(View(*observe("4h", *world)), [WEB]).step.action is action
