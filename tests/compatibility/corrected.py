@@ -44,6 +44,8 @@ COURSES: Final = {
     "0.4.0: halt, sync 30": _HALT_ENDS + "RotationStarted, RotationCompleted, over",
     "0.4.0: broken workloads, sync 62": _HALT_ENDS + "NodeReopened, over",
     "0.4.0: trial, sync 30": _HALT_ENDS + "over",
+    # The Pods recover before the next sync, so the node needs no rotation by day.
+    "0.6.0: trial by day, sync 31": _HALT_ENDS + "over",
 }
 """An attempt whose time runs out under an operator's freeze is taken back, and hasn't failed."""
 

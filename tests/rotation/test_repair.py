@@ -131,7 +131,7 @@ def test_an_expired_request_is_renewed_only_for_a_node_that_still_qualifies() ->
     expired = replace(URGENT, since=NOW - REPAIR_TIME, until=NOW)
     assert why_not(view_of(pool=with_repair(expired))) is Reason.OUTSIDE_WINDOW
     assert written(view_of(pool=with_repair(expired))) == URGENT
-    assert written(view_of(MIXED, with_repair(expired), PLAIN)) == expired
+    assert written(view_of(MIXED, with_repair(expired), PLAIN)) == replace(expired, claims=NONE)
 
 
 def test_a_return_during_the_request_waits_for_its_end_even_if_the_pods_flap() -> None:
@@ -215,7 +215,9 @@ def test_a_dead_pod_is_no_reason_to_skip_its_broken_node() -> None:
 
 @pytest.mark.parametrize(("stored", "words"), [(URGENT, "now,"), (WAITING, "next maintenance")])
 def test_a_stored_repair_is_reported(stored: Repairs, words: str) -> None:
-    (event,) = review_repairs(view_of(MIXED, with_repair(stored), PLAIN), IDLE).events
+    (event,) = review_repairs(
+        view_of(MIXED, with_repair(stored), POLICY if stored.claims else PLAIN), IDLE
+    ).events
     assert event.reason == names.REPAIR_PLANNED
     assert words in event.note
 

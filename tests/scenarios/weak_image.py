@@ -13,6 +13,7 @@ from tests.scenarios.faults import PROBED_POD, annotate_new_nodes, fail_pod, set
 from tests.scenarios.manifests import Shape, node_class, node_pool
 from tests.scenarios.policies import closed_window, policy
 from tests.scenarios.stage import Stage
+from tests.scenarios.world import World
 
 _RELEASE = "noderotation-e2e/release"
 _REPLICAS = 3
@@ -149,7 +150,7 @@ def _three_nodes(stage: Stage) -> Apps:
     return world
 
 
-def _await_drifted(stage: Stage, world: Apps, claims: set[str]) -> None:
+def _await_drifted(stage: Stage, world: World, claims: set[str]) -> None:
     def drifted() -> set[str]:
         return {each for each in world.claims() if has_condition(world.claim(each), "Drifted")}
 

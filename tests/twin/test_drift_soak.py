@@ -90,9 +90,9 @@ def test_an_image_that_fails_under_load_is_on_one_node(weak_image: Timeline) -> 
     assert weak_image.messages("WindowMissed") == []
 
 
-def test_an_image_that_fails_under_load_causes_a_page(weak_image: Timeline) -> None:
-    assert our_pages(weak_image) == [HALTED]
-    assert LOAD < weak_image.pages[0].at - MONDAY < PINNED
+def test_one_app_that_fails_under_load_causes_a_warning(weak_image: Timeline) -> None:
+    assert our_pages(weak_image) == []
+    assert weak_image.messages("MovedPodsFailing")
 
 
 def test_one_command_rolls_the_image_back_by_day(weak_image: Timeline) -> None:
@@ -135,9 +135,10 @@ def load_by_day(it: App) -> None:
     it.daily(17 * HOUR, partial(change, ready))
 
 
-def test_an_image_whose_pods_recover_by_night_goes_no_further() -> None:
-    run = run_of(app(load_by_day, 19 * HOUR), NEW_IMAGE, until=3 * DAY + 6 * HOUR)
-    assert images(run).count("first") == 5
+def test_an_image_whose_pods_recover_by_night_gains_a_node_a_night_until_two_apps_fail() -> None:
+    run = run_of(app(load_by_day, 19 * HOUR), NEW_IMAGE, until=4 * DAY + 6 * HOUR)
+    # The first two nodes have the replicas of one app.
+    assert [(drain.at - MONDAY).days for drain in run.drains if drain.rotated] == [1, 2, 3]
     assert our_pages(run) == [HALTED]
 
 

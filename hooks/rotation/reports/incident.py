@@ -56,7 +56,7 @@ def is_being_repaired(view: View, pods: Sequence[Pod]) -> bool:
         return False
     for pod in pods:
         claim = due.get(pod.node_name)
-        if claim is not None and not outlasts_the_drain(view, claim, pod):
+        if claim is not None and not _outlasts_the_drain(view, claim, pod):
             return True
         # The Pod has been replaced already, and is starting.
         if claim is None and not pod.ready and not judge(pod, view.now, view.terms).is_failing:
@@ -64,7 +64,7 @@ def is_being_repaired(view: View, pods: Sequence[Pod]) -> bool:
     return False
 
 
-def outlasts_the_drain(view: View, claim: Claim, pod: Pod) -> bool:
+def _outlasts_the_drain(view: View, claim: Claim, pod: Pod) -> bool:
     """Return whether a PodDisruptionBudget will keep the Pod on its draining node for over an hour."""
     grace = duration_or_none(claim.termination_grace_period)
     if grace is not None and grace <= RECENT:

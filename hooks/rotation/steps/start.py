@@ -51,7 +51,7 @@ from hooks.rotation.steps.ahead import record_nodes_at_risk, starts_early
 from hooks.rotation.steps.protect import unprotect
 from hooks.rotation.steps.shortages import record_shortages
 from hooks.rotation.upkeep.drift import begin_drift_probe
-from hooks.rotation.upkeep.repair import current_repairs, store_repairs
+from hooks.rotation.upkeep.repair import changes_the_choice, current_repairs, store_repairs
 
 _REPAIRS_FIRST: Final = "The rotation starts in a moment, unless a broken node has to go first"
 
@@ -103,7 +103,7 @@ def _start(view: View, candidate: Candidate, selection: Selection) -> Decision:
     mode = candidate.mode
     # A broken node must go first, and a node whose Pods have recovered must not go at all.
     repairs = current_repairs(view, claim.name)
-    if view.pool.broken_nodes != (frozenset() if repairs is None else repairs.broken):
+    if changes_the_choice(view.pool, repairs):
         blocker = polled(Reason.OTHER_SURGES_FIRST, view.now + SHORT_RESYNC_DELAY, _REPAIRS_FIRST)
         return replace(_idle(view, blocker, selection), annotations=store_repairs(view, repairs))
     if turn := fresh_drift_blocker(candidate) or turn_blocker(

@@ -20,6 +20,7 @@ from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Decision, Step, Upkeep
 from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
@@ -59,6 +60,14 @@ def current_repairs(view: View, selected: str = "", *, searches: bool = True) ->
     return wanted
 
 
+def changes_the_choice(pool: Pool, current: Repairs | None) -> bool:
+    """Return whether the selection could choose otherwise once it sees this value of the annotation."""
+    if current is None:
+        return bool(pool.broken_nodes)
+    needs_a_window_again = pool.repairs is not None and not pool.repairs.claims <= current.claims
+    return current.broken != pool.broken_nodes or needs_a_window_again
+
+
 def store_repairs(view: View, current: Repairs | None) -> dict[str, str | None]:
     """Return the change that gives the annotation this value, if it has another one."""
     if current == view.pool.repair:
@@ -82,6 +91,7 @@ def _wanted(view: View, policy: Policy, selected: str, *, searches: bool) -> Rep
     known = [claim for claim in eligible if claim.name in pool.broken_nodes]
     broken = draining | {claim.name for claim in known}
     urgent: set[str] = set()
+    waiting: set[str] = set()
     examined = _to_examine(view, policy, halt, eligible) if searches else []
     next_ones = {selected, *(lane.anchor for lane in pool.active_lanes)}
     examined += [claim for claim in known if claim.name in next_ones and claim not in examined]
@@ -96,19 +106,24 @@ def _wanted(view: View, policy: Policy, selected: str, *, searches: bool) -> Rep
         broken = broken.difference(claim.name for claim in examined)
         broken |= {each.claim.name for each in found}
         urgent = {each.claim.name for each in found if _needs_no_window(policy, each)}
+        # A workload is no longer down when its first node is repaired, but it still needs the others.
+        if not policy.repairs_outside_windows:
+            waiting = {each.claim.name for each in found} - urgent
         view.examined.update((_key(claim), NodeCheckResult()) for claim in examined)
     if not broken:
         return None
-    return _updated(view, frozenset(broken), frozenset(urgent))
+    return _updated(view, frozenset(broken), frozenset(urgent), waiting)
 
 
-def _updated(view: View, broken: frozenset[str], urgent: frozenset[str]) -> Repairs:
+def _updated(
+    view: View, broken: frozenset[str], urgent: frozenset[str], waiting: set[str]
+) -> Repairs:
+    """Return the record with the nodes that have become ``urgent``, and those that are ``waiting`` again."""
     stored = view.pool.repairs
     now = view.now.replace(microsecond=0)
     if stored is None or not stored.is_plausible(now) or (urgent and not stored.is_open(now)):
         return Repairs(now, now + REPAIR_TIME, urgent, broken)
-    # A workload is no longer down when its first node is repaired, but it still needs the others.
-    return replace(stored, claims=(stored.claims | urgent) & broken, broken=broken)
+    return replace(stored, claims=(stored.claims | urgent) & (broken - waiting), broken=broken)
 
 
 def _needs_no_window(policy: Policy, node: BrokenNode) -> bool:

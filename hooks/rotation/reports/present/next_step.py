@@ -7,7 +7,6 @@ from typing import Final
 
 from hooks.rotation.context import View
 from hooks.rotation.health.verdict import judge
-from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import Return
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
