@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.protocol.core_shapes import PodSpec, PodStatus, ResourceStatus
-from hooks.rotation.model.durations import NEVER, elapsed, parse_timestamp
+from hooks.rotation.model.durations import NEVER, ZERO, elapsed, parse_timestamp
 from hooks.rotation.model.pods import STARTING_REASONS, Crash
 
 _DEFAULT_FAILURE_THRESHOLD: Final = 3
@@ -49,7 +49,15 @@ def _crash_of(status: ResourceStatus, pod_created: str | None) -> Crash | None:
         how = f"last terminated with {reason} (exit code {last_run.get('exitCode')})"
     restarted = (_first_time(started_at) or ended) if "running" in state else None
     description = f"container {status.get('name')} {how}"
-    return Crash(description, restarts, elapsed(began, ended), restarted, has_cause=bool(last_run))
+    has_exited = bool(last_run) and last_run.get("reason") != "OOMKilled"
+    return Crash(
+        description,
+        restarts,
+        elapsed(began, ended),
+        restarted,
+        has_cause=bool(last_run),
+        exited_at=ended if has_exited else None,
+    )
 
 
 def _first_time(*texts: str | None) -> datetime | None:
@@ -64,6 +72,18 @@ def running_since(states: Iterable[ResourceStatus]) -> datetime | None:
     return max(
         filter(None, (_first_time(run.get("startedAt")) for run in runs if run)), default=None
     )
+
+
+def init_time(status: PodStatus) -> timedelta:
+    """Return how long the init containers that have succeeded ran. They run one after the other."""
+    total = ZERO
+    for container in status.get("initContainerStatuses") or ():
+        run = (container.get("state") or {}).get("terminated") or {}
+        began = _first_time(run.get("startedAt"))
+        ended = _first_time(run.get("finishedAt"))
+        if run.get("exitCode") == 0 and began is not None and ended is not None:
+            total += elapsed(began, ended)
+    return total
 
 
 def probe_time(spec: PodSpec) -> timedelta:

@@ -25,6 +25,7 @@ from hooks.protocol.common_fields import (
 )
 from hooks.protocol.container_states import (
     idle_since,
+    init_time,
     last_crash,
     probe_time,
     running_since,
@@ -266,6 +267,7 @@ def pod_from(shape: PodShape) -> Pod:
         problem=waiting_reason(states),
         idle_since=idle_since(spec, status, meta.get("creationTimestamp")),
         running_since=running_since(states),
+        init_time=init_time(status),
         probe_time=probe_time(spec),
         restarts_always=spec.get("restartPolicy") in {None, _ALWAYS},
         grace=timedelta(

@@ -130,6 +130,11 @@ class MovingRotation(GovernedRotation):
         """Whether the old node has failed, so that only its deletion can free its Pods."""
         return self.move.returned is None and is_dead(self.reader, self.claim)
 
+    @property
+    def must_free_stuck_pod(self) -> bool:
+        """Whether a Pod stays Terminating, and its workload recovers only when the old node is gone."""
+        return any(each.needs_deletion for each in self.workloads)
+
     @lazy
     def is_last_chance(self) -> bool:
         """Whether the node expires unless this attempt rotates it, or has passed its drift deadline."""

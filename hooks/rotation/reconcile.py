@@ -256,7 +256,7 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
 def _may_delete_after_move(rotation: MovingRotation) -> bool:
     if rotation.awaits_reopening:
         return False
-    is_over = rotation.is_complete or rotation.has_no_way_back
+    is_over = rotation.is_complete or rotation.has_no_way_back or rotation.must_free_stuck_pod
     return is_over and not rotation.view.is_paused and rotation.last_objection is None
 
 

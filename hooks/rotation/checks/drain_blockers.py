@@ -10,7 +10,7 @@ The rules follow those of Karpenter and of the Kubernetes eviction API.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import accumulate, islice
 from typing import Final
 
@@ -26,7 +26,7 @@ from hooks.rotation.model.durations import ZERO, format_timestamp
 from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
-from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+from hooks.rotation.model.pods import WAIT_AFTER_GRACE, Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
 from hooks.rotation.model.writes import MAX_NOTE_BYTES
@@ -40,8 +40,6 @@ _MAX_LIST_LENGTH: Final = MAX_NOTE_BYTES // 2
 TERMINATION_CONDITIONS: Final = ("Drained", "VolumesDetached", "InstanceTerminating")
 """The NodeClaim conditions that show how far Karpenter is in terminating a node, earliest first."""
 
-_WAIT_AFTER_GRACE: Final = timedelta(minutes=1)
-"""How long Karpenter still waits for a terminating Pod after the Pod's grace period has ended."""
 _MAX_PDBS_NAMED: Final = 3
 _TRUE: Final = "True"
 
@@ -136,7 +134,7 @@ def _termination_blocker(pod: Pod, now: datetime) -> str:
     """Return a message if the Pod is stuck in Terminating and still blocks the drain, or else ""."""
     # The Pod is reported only in the first minute after its grace period ends. After that minute, Karpenter
     # stops waiting for the Pod.
-    if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= _WAIT_AFTER_GRACE:
+    if not isinstance(pod.ends_by, datetime) or not ZERO < now - pod.ends_by <= WAIT_AFTER_GRACE:
         return ""
     return f"still terminating, although its grace period ended at {format_timestamp(pod.ends_by)}"
 

@@ -251,7 +251,10 @@ def _unfinished_move(reader: Reader, write: DeleteRotatedClaim, claim: Claim) ->
     workloads = read_progress(
         reader, move, claim.node_name, write.policy.safety.recovery_timeout, write.now
     )
-    if any(each.outstanding for each in workloads) and not is_dead(reader, claim):
+    is_awaited = any(each.outstanding for each in workloads)
+    # No new Pod can start while its predecessor is stuck on the old node, so nothing could go back.
+    frees_stuck_pod = any(each.needs_deletion for each in workloads)
+    if is_awaited and not frees_stuck_pod and not is_dead(reader, claim):
         return Reason.MOVING_PODS
     return successor_refusal(reader, _successor_pools(reader, write), claim, move.successor)
 

@@ -128,7 +128,9 @@ def find_hazards(
         ):
             found += protections
         try:
-            found += _eviction_hazards(_Drain(reader, safety, claim, pods, moved), pod, budgets)
+            found += _eviction_hazards(
+                _Drain(reader, safety, claim, pods, moved, now), pod, budgets
+            )
         except ReadTimeoutError:
             raise
         except ReadError as error:
@@ -270,6 +272,7 @@ class _Drain(NamedTuple):
     pods: Sequence[Pod]
     moved: frozenset[str]
     """The Pods that noderotation evicts first. Karpenter's rules apply only to the others."""
+    now: datetime
 
     def why_deleted_at_once(self, pod: Pod) -> str:
         """Return why Karpenter would delete the Pod without an eviction, or else ""."""
@@ -310,7 +313,7 @@ def _eviction_hazards(drain: _Drain, pod: Pod, budgets: Sequence[Budget]) -> Ite
             # The first hazard is never forced, so the others must not hide it.
             _ordering_hazards(reader, pod)
             or _unrecovered_hazards(reader, pod)
-            or list(_degradation_hazards(reader, pod, drain.pods, limits))
+            or list(_degradation_hazards(reader, pod, drain.pods, limits, drain.now))
         )
 
 
@@ -397,7 +400,7 @@ def _unrecovered_hazards(reader: Reader, pod: Pod) -> list[Hazard]:
 
 
 def _degradation_hazards(
-    reader: Reader, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget]
+    reader: Reader, pod: Pod, pods: Sequence[Pod], budgets: Sequence[Budget], now: datetime
 ) -> Iterator[Hazard]:
     """Yield a hazard if the Pod's workload is degraded, and the drain would leave too few of its Pods."""
     members = [pod, *(peer for peer in peers_of(reader, pod) if not peer.runs_to_completion)]
@@ -419,7 +422,12 @@ def _degradation_hazards(
     ]
     evicted = sum(other.ready for other in here)
     # A Pod that is not Ready never blocks its own node, because the rotation may be what repairs the Pod.
-    degraded = wanted - ready > len(here) - evicted
+    repairable = len(here) - evicted
+    # The same is true of a Pod that is stuck in Terminating, which goes only with its node.
+    for other in reader.pods_on(pod.node_name):
+        if other.is_stuck_terminating(now) and any(belongs_to(other, each) for each in workloads):
+            repairable += 1
+    degraded = wanted - ready > repairable
     if degraded and wanted - ready + evicted - surplus > max(
         Fraction(1), wanted * _TOLERATED_SHARE
     ):

@@ -127,6 +127,12 @@ def belongs_to(pod: Pod, workload: Workload) -> bool:
     return own is not None and own.identity == workload.identity
 
 
+def is_restarted(reader: Reader, workload: Workload, pods: Iterable[Pod]) -> bool:
+    """Return whether the graceful drain is replacing one of the workload's ``pods`` with a rollout."""
+    deployment = reader.controller(*workload.identity) if workload.kind == "Deployment" else None
+    return deployment is not None and any(pod.uid == deployment.replaced_pod for pod in pods)
+
+
 def ready_pods_to_move(pods: Iterable[Pod]) -> list[Pod]:
     """Return those of a node's Pods that are Ready now and must be scheduled elsewhere after a drain."""
     return [pod for pod in reschedulable_pods(pods) if pod.ready]

@@ -19,9 +19,8 @@ from hooks.rotation.health.controllers import (
     workload_of,
     workloads_of_pods,
 )
-from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, startup_time
+from hooks.rotation.health.verdict import MAX_STARTUP, Terms, judge, time_needed_to_start
 from hooks.rotation.health.versions import has_same_version, workload_hash
-from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader, ReadError, ReadTimeoutError
@@ -62,7 +61,7 @@ def slow_startups(pods: Iterable[Pod]) -> tuple[tuple[str, int], ...]:
     """Return the title of each workload whose Pods started slowly, with the seconds of the slowest Pod."""
     found: dict[str, int] = {}
     for pod in ready_pods_to_move(pods):
-        took = startup_time(pod) or ZERO
+        took = time_needed_to_start(pod)
         if took > SLOW_STARTUP and (workload := workload_of(pod)):
             found[workload.title] = max(found.get(workload.title, 0), took.seconds)
     return tuple(sorted(found.items()))

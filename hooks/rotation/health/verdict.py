@@ -233,6 +233,19 @@ def startup_time(pod: Pod) -> timedelta | None:
     return took if ZERO <= took <= MAX_STARTUP else None
 
 
+def time_needed_to_start(pod: Pod, believed: timedelta = MAX_STARTUP) -> timedelta:
+    """Return how long a Ready Pod's replacement can be expected to start, or zero if that is unknown.
+
+    The times of the init containers are certain. The rest of the start counts only up to ``believed``.
+    """
+    init = min(pod.init_time, MAX_STARTUP)
+    rest = startup_time(pod) or ZERO
+    # After a crash, that time counts from the container's restart, for which no init container runs.
+    if pod.last_crash is None:
+        rest = max(rest - init, ZERO)
+    return min(init + rest, MAX_STARTUP) if rest <= believed else init
+
+
 def time_to_fail(pod: Pod) -> timedelta:
     """Return how long a failing Pod had worked, or zero if it has never worked."""
     return _time_until_unready(pod) if pod.last_crash is None else pod.last_crash.ran

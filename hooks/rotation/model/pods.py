@@ -17,6 +17,8 @@ from hooks.rotation.model.selectors import Requirement, Selector, matches
 _BUILTIN_CONTROLLERS: Final = frozenset({"ReplicaSet", "StatefulSet", "Job", "DaemonSet"})
 STARTING_REASONS: Final = frozenset({"", "ContainerCreating", "PodInitializing"})
 """The reasons for which a container waits in any normal start."""
+WAIT_AFTER_GRACE: Final = timedelta(minutes=1)
+"""How long Karpenter still waits for a terminating Pod after the Pod's grace period has ended."""
 _NODE_NAME_KEYS: Final = frozenset({names.HOSTNAME_LABEL, "metadata.name"})
 """The keys that select a node by name: the hostname label, and the only field allowed in ``matchFields``."""
 
@@ -100,6 +102,8 @@ class Crash:
     """When the container was started again, or None if it is still waiting."""
     has_cause: bool = field(default=True, compare=False)
     """Whether the status shows how the container terminated, and not only that it was restarted."""
+    exited_at: datetime | None = field(default=None, compare=False)
+    """When the container exited. None if that is unknown, or if the kernel killed it for its memory."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,6 +174,8 @@ class Pod:
     """When the last of the Pod's running containers started, or None if none is running."""
     probe_time: timedelta = timedelta(0)
     """How long the Pod's probes allow its slowest container to start."""
+    init_time: timedelta = timedelta(0)
+    """How long the init containers that have succeeded ran, in all."""
     grace: timedelta = timedelta(0)
     """The Pod's ``terminationGracePeriodSeconds``."""
     ready_since: ParsedTime = None
@@ -213,6 +219,10 @@ class Pod:
         """When the Pod was created or its ``Ready`` condition last changed, or None if that is unknown."""
         times = (at for at in (self.created, self.ready_since) if isinstance(at, datetime))
         return max(times, default=None)
+
+    def is_stuck_terminating(self, now: datetime) -> bool:
+        """Return whether the Pod has outlasted its grace period for so long that no drain would await it."""
+        return isinstance(self.ends_by, datetime) and now - self.ends_by > WAIT_AFTER_GRACE
 
     def is_newer(self, than: datetime) -> bool:
         """Return whether the Pod was created at or after the given time."""

@@ -131,7 +131,8 @@ def is_return_over(
         if each.is_restarted and now - (move.returned or now) <= RETURN_TIME:
             return False
         # A slower workload may still be starting, and gets its whole time.
-        if each.record.failed_at is None and each.missing and not each.is_given_up:
+        is_starting = each.missing and not each.is_given_up and not each.stuck
+        if each.record.failed_at is None and is_starting:
             return False
         if is_on_its_way_back(each, now) or _may_fail_on_old_node(each, safety, now):
             return False

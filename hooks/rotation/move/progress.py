@@ -11,13 +11,13 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from hooks.rotation.health.controllers import belongs_to, read_health, read_pods
+from hooks.rotation.health.controllers import belongs_to, is_restarted, read_health, read_pods
 from hooks.rotation.health.verdict import Terms, judge
 from hooks.rotation.model.moves import MoveState, MovingWorkload
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import Workload
-from hooks.rotation.model.verdicts import Verdict
+from hooks.rotation.model.verdicts import Sign, Verdict
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.terms import (
     can_going_back_help,
@@ -61,6 +61,16 @@ class Progress:
     """Whether the stored record says so. The delete guard knows only the stored record."""
     is_set_aside: bool = False
     """Whether the other workloads do not wait for this one, because it may only lack a lock."""
+    stuck: Sequence[Pod] = ()
+    """The Pods that stay Terminating on the old node, if no replacement can start until they are gone."""
+
+    @property
+    def needs_deletion(self) -> bool:
+        """Whether the workload cannot wait for the end of the move, because a stuck Pod blocks it."""
+        if not self.stuck:
+            return False
+        # The workload is down, or its other Pods would wait for ever for the stuck Pod's replacement.
+        return not self.ready or bool(self.to_move)
 
     @property
     def healthy(self) -> list[Verdict]:
@@ -88,6 +98,9 @@ class Progress:
     def outstanding(self) -> int:
         """The number of replacement Pods that the move is waiting for."""
         if self.is_given_up:
+            return 0
+        # The deletion of the old node frees the stuck Pod. Until then, the other replicas serve.
+        if self.stuck and not self.needs_deletion:
             return 0
         # During the rollout no Pod is missing, because the old Pod runs until the new one is available.
         has_second_pod = self.is_restarted and bool(self.unhealthy) and not self.record.stops_first
@@ -190,9 +203,30 @@ def _read_workload(
         to_move=[pod for pod in movable_pods(on_old_node, now) if pod.name not in record.staying],
         replacements=replacements,
         is_given_up=record.is_given_up,
-        is_restarted=_is_restarted(reader, workload, on_old_node),
+        is_restarted=is_restarted(reader, workload, on_old_node),
     )
+    progress = replace(progress, stuck=_stuck_pods(reader, progress, old_node, now))
     return replace(progress, record=_with_timer(progress, now))
+
+
+def _stuck_pods(reader: Reader, progress: Progress, old_node: str, now: datetime) -> list[Pod]:
+    """Return the workload's Pods that stay Terminating, if they explain all of its missing Pods."""
+    if not progress.missing:
+        return []
+    # A replacement that has started needs nothing from its predecessor, and may still have to go back.
+    if any(each.sign is not Sign.NOT_RUNNING for each in progress.unhealthy):
+        return []
+    waiting = [each.pod for each in progress.unhealthy]
+    # A StatefulSet creates no replacement. Another controller's replacement may wait for the volume.
+    if not all(pod.volumes for pod in waiting):
+        return []
+    own = (pod for pod in reader.pods_on(old_node) if belongs_to(pod, progress.record.workload))
+    stuck = [pod for pod in own if pod.is_stuck_terminating(now)]
+    mounted = {volume.claim for pod in stuck for volume in pod.volumes}
+    for pod in waiting:
+        if mounted.isdisjoint(volume.claim for volume in pod.volumes):
+            return []
+    return sorted(stuck, key=lambda pod: pod.key)
 
 
 def _with_time_to_stop(
@@ -204,11 +238,6 @@ def _with_time_to_stop(
     if record.stopped_after is not None:
         return record
     return replace(record, stopped_after=int((now - (record.since or now)).total_seconds()))
-
-
-def _is_restarted(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> bool:
-    deployment = reader.controller(*workload.identity) if workload.kind == "Deployment" else None
-    return deployment is not None and any(pod.uid == deployment.replaced_pod for pod in pods)
 
 
 def _with_timer(progress: Progress, now: datetime) -> MovingWorkload:

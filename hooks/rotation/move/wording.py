@@ -11,6 +11,7 @@ from hooks.rotation.health.recovery import quote_cause
 from hooks.rotation.model.durations import format_go_duration
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.name_lists import format_name_list
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, ReadError, budgets_of
 from hooks.rotation.model.verdicts import Cause, Sign
 from hooks.rotation.move.progress import Progress
@@ -67,6 +68,8 @@ def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -
     sentences = [f"The new Pod of {workload.title} was not Ready{where} after {waited}."]
     if first.record.sign is Sign.RELAPSED:
         sentences = [f"The new Pod of {workload.title} did not stay Ready{where}."]
+    if first.stuck:
+        return _describe_stuck_pod(first.stuck[0], workload.title)
     if new_image and first.record.points_to in {Cause.REVISION, Cause.UNKNOWN}:
         sentences.append(f"The successor has the new image {new_image}.")
     # A command comes before the quote, because a long message is cut.
@@ -85,6 +88,14 @@ def describe_failure(reader: Reader, late: Sequence[Progress], new_image: str) -
     if len(late) > 1:
         sentences.append(f"In all, {len(late)} workloads were late.")
     return " ".join(sentences)
+
+
+def _describe_stuck_pod(pod: Pod, workload: str) -> str:
+    return (
+        f"{workload} cannot replace Pod {pod.key}, which is stuck in Terminating on Node {pod.node_name}."
+        " Once its containers have stopped, remove the Pod with"
+        f" `kubectl delete pod -n {pod.namespace} {pod.name} --force`."
+    )
 
 
 def describe_stranded_pod(reader: Reader, late: Sequence[Progress]) -> str:

@@ -91,6 +91,20 @@ def unable_to_restart(name: str, ready_after: str = "never") -> Arrival:
     return Arrival(name, spoil, 20 * MINUTE)
 
 
+def agent(ready_after: str, later: str | None = None) -> Arrival:
+    """Return a DaemonSet. Its Pods need ``ready_after`` to start, or ``later`` from 00:40 on."""
+
+    def create(it: App) -> None:
+        template = it.template("10m", {READY_AFTER: ready_after})
+        selector = {"matchLabels": {"app": it.name}}
+        it.create("apps/v1", "DaemonSet", {"selector": selector, "template": template})
+        if later is not None:
+            spoil = partial(it.annotate, key=READY_AFTER, value=later)
+            it.after(40 * MINUTE, lambda: it.watch("Pod", "ADDED", spoil))
+
+    return Arrival("agent", create, ZERO)
+
+
 def events(run: Timeline, reason: str) -> list[datetime]:
     return [first.at for first, *_ in run.lives("Event") if first.obj["reason"] == reason]
 
