@@ -24,6 +24,7 @@ from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.siblings import fails_on_old_node_too
 from hooks.rotation.health.verdict import RECENT, Terms, judge
 from hooks.rotation.health.versions import has_same_version, version_hash, version_hashes
+from hooks.rotation.model.durations import add_clamped
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
@@ -36,6 +37,8 @@ _OLDEST: Final = 2
 """How many of the first rotations are watched. A fault that takes long to show shows there first."""
 _LATEST: Final = 3
 _MAX_FAILURES_PER_NODE: Final = 3
+_MAX_EXCUSED_RESTARTS: Final = 10
+"""A crash loop reaches this number within half an hour."""
 _READY_PER_UNREADY: Final = 3
 
 
@@ -150,6 +153,11 @@ def _failures_on(
         verdict = judge(pod, now, terms)
         if not verdict.is_failing or verdict.cause is Cause.WORKLOAD:
             continue
+        # No node is drained until the Pod could have exited again. Only that exit would count.
+        if awaited_until := _end_of_doubt(reader, verdict, safety):
+            if pod.ready and now >= awaited_until:
+                continue
+            verdict = replace(verdict, deadline=max(verdict.deadline, awaited_until))
         failure = FailingPod(verdict, workload, rotation)
         if verdict.sign is Sign.LOST and now - verdict.since < RECENT:
             losses.append(failure)
@@ -162,6 +170,37 @@ def _failures_on(
     if losses and not has_failure:
         # A lost Pod is the node's doing, so no sibling has to show that the workload works.
         yield replace(losses[0], works_on_old_node=True)
+
+
+def _end_of_doubt(reader: Reader, verdict: Verdict, safety: Safety) -> datetime | None:
+    """Return by when a fault of the node would repeat, if a rotation may have caused the Pod's last exit.
+
+    Many applications exit whenever one of their databases moves, which may happen in any NodePool.
+    """
+    crash = verdict.pod.last_crash
+    if verdict.sign is not Sign.CRASHING or crash is None or crash.exited_at is None:
+        return None
+    # A single crash never counts anyway. And rotations in other NodePools must not hide a crash loop.
+    if not 1 < crash.restarts <= _MAX_EXCUSED_RESTARTS:
+        return None
+    if not any(_may_have_caused(pool, crash.exited_at, safety) for pool in reader.pools()):
+        return None
+    return add_clamped(crash.exited_at, max(min(2 * crash.ran, RECENT), safety.recovery_timeout))
+
+
+def _may_have_caused(pool: Pool, exited_at: datetime, safety: Safety) -> bool:
+    """Return whether one of the NodePool's rotations may have been moving Pods at the time of an exit."""
+    for lane in pool.active_lanes:
+        # A drain that only waits can last for days.
+        if lane.to_verify and lane.to_verify.started <= exited_at and not lane.is_waiting:
+            return True
+    ends = [lane.last_rotation_at for lane in pool.lanes]
+    # A move that has stopped or gone back has restarted Pods too.
+    ends += (pool.last_failure_at, *(each.at for each in pool.returns.moves))
+    # A moved database has recoveryTimeout to come back.
+    return any(
+        isinstance(end, datetime) and exited_at - end <= safety.recovery_timeout for end in ends
+    )
 
 
 def _compared_with_siblings(
