@@ -30,6 +30,7 @@ from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_round
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.checks.successor_pools import choose_pools, open_pools
 from hooks.rotation.cleanup.orphans import plan_orphan_cleanup
+from hooks.rotation.health.departures import Departure, find_departures
 from hooks.rotation.health.verdict import Terms
 from hooks.rotation.model.blockers import NodeCheckResult, StartBlocker
 from hooks.rotation.model.decision import SHORT_RESYNC_DELAY, Decision, Manifest, Step, Upkeep
@@ -414,13 +415,29 @@ class GovernedRotation(Rotation):
         return [pod for pod in pods if pod.key not in later]
 
     @lazy
+    def departures(self) -> list[Departure]:
+        """The workloads whose Pods others have taken off the old node during this attempt."""
+        return self.read_departures(self.reader)
+
+    def read_departures(self, reader: Reader) -> list[Departure]:
+        """Return :attr:`departures`, as ``reader`` shows them."""
+        record = self.lane.to_verify
+        if record is None or self.started_at is None:
+            return []
+        # The record can date from an earlier round, whose Pods have been moved already.
+        record = replace(record, started=self.started_at)
+        launched = (c.node_name for c in self.view.obs.all_claims if c.created >= record.started)
+        new_nodes = {self.host_name, *launched} - {""}
+        return find_departures(reader, record, self.claim.node_name, new_nodes)
+
+    @lazy
     def will_move_pods(self) -> bool:
         """Whether a move has yet to begin, so that Karpenter's drain is not the next thing to happen."""
         if not self.policy.move_first or not self.is_surge or self.claim.move is not None:
             return False
         if self.lane.delete_decided:
             return self.lane.moves_first
-        return not self.pool.move_problem and bool(self.pods_to_move)
+        return not self.pool.move_problem and bool(self.pods_to_move or self.departures)
 
     @lazy
     def move_refusal(self) -> Reason | None:

@@ -7,10 +7,11 @@ either, so that few successors stand idle in the meantime.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from hooks.rotation.health.controllers import ready_pods_to_move, workloads_of_pods
+from hooks.rotation.health.departures import Departure, with_departed_workloads
 from hooks.rotation.health.recovery import count_before_drain, slow_startups
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.health.verdict import is_unsteady
@@ -34,13 +35,15 @@ def plan_verification(
     claim: Claim,
     mode: Mode,
     successor: Claim | None = None,
+    departures: Sequence[Departure] = (),
 ) -> VerificationRecord | None:
     """Return the workloads that a drain of the NodeClaim's Node would move, or None if there are none.
 
     Without ``successor``, the record assumes the revision that the NodePool's next node is expected to have.
+    The workloads of ``departures`` are included, although their Pods have left the Node.
     """
     workloads = tuple(count_before_drain(reader, claim.node_name, policy.safety, obs.now))
-    if not workloads:
+    if not workloads and not departures:
         return None
     revision = expected_revision(obs) if successor is None else successor.revision
     proven = proven_at(reader, obs.all_claims, revision, policy.safety, obs.now, first=claim.name)
@@ -51,7 +54,7 @@ def plan_verification(
     pods = ready_pods_to_move(reader.pods_on(claim.node_name))
     timeout = policy.safety.recovery_timeout
     slow = slow_anywhere(reader) if policy.move_first else ()
-    return VerificationRecord(
+    record = VerificationRecord(
         claim=claim.name,
         started=(started if isinstance(started, datetime) else obs.now).replace(microsecond=0),
         workloads=workloads,
@@ -70,6 +73,9 @@ def plan_verification(
         unsteady=_hashes(pod for pod in pods if is_unsteady(pod, obs.now, timeout)),
         slow_anywhere=_hashes(pod for pod in pods if slow and workload_key(pod) in slow),
     )
+    if departures and obs.lane.to_verify is not None:
+        return with_departed_workloads(record, obs.lane.to_verify, departures)
+    return record
 
 
 def _hashes(pods: Iterable[Pod]) -> tuple[str, ...]:

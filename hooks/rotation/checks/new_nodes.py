@@ -4,14 +4,18 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import datetime, timedelta
+from math import ceil
 from typing import Final
 
 from hooks.rotation.checks.daemons import daemon_hazard
 from hooks.rotation.checks.pre_delete import check_pods_fit, created_during_attempt
 from hooks.rotation.checks.rounds import forbids_old_instance_type, pods_for_successor
+from hooks.rotation.health.verdict import Terms, judge, time_needed_to_start
+from hooks.rotation.model.durations import ZERO, elapsed
 from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.quantity import format_quantity
 from hooks.rotation.model.reader import Reader, ReadError
 from hooks.rotation.successor.node_fit import AvoidReason, Host, capacity_failure
@@ -74,6 +78,45 @@ def explain_new_node(obs: Observation, reader: Reader, old: Claim) -> str:
         if not recorded and not has_launched_node(obs, old):
             return _describe_smaller_nodes(obs, reader, old)
     return ""
+
+
+def advise_more_time(obs: Observation, reader: Reader, old: Claim, timeout: timedelta) -> str:
+    """Return which ``readyTimeout`` to set, if the new node is still starting and reports no error, or ""."""
+    recorded = [claim for claim in obs.all_claims if claim.name == old.surge_claim != old.name]
+    with suppress(ReadError):
+        for cached in recorded or _possible_successors(obs, old):
+            new = reader.claim(cached.name)
+            if new is not None and _is_starting(reader, old, new, obs.now):
+                minutes = _minutes_needed(reader, old, new, timeout)
+                return (
+                    f"If new nodes only need longer to start, set surge.readyTimeout to {minutes}m"
+                )
+    return ""
+
+
+def _is_starting(reader: Reader, old: Claim, new: Claim, now: datetime) -> bool:
+    # An older node has had more time than the attempt.
+    if new.launch_problem or not new.instance_type or not created_during_attempt(new, old):
+        return False
+    pods = reader.pods_on(new.node_name) if new.node_name else ()
+    unready = [pod for pod in pods if pod.is_daemon and not pod.ready]
+    if any(judge(pod, now, Terms(ZERO)).sign.is_error for pod in unready):
+        return False
+    return bool(unready) or not new.initialized
+
+
+def _minutes_needed(reader: Reader, old: Claim, new: Claim, timeout: timedelta) -> int:
+    """Return a time limit with a margin, from the new node's boot and the old node's DaemonSet Pods."""
+    node = reader.node(new.node_name) if new.node_name else None
+    # Karpenter gives a node as long to join as the default limit.
+    boot = max(timeout, DEFAULT_POLICY.ready_timeout)
+    if node is not None and node.ready and isinstance(node.ready_since, datetime):
+        boot = elapsed(new.created, node.ready_since)
+    daemons = (pod for pod in reader.pods_on(old.node_name) if pod.is_daemon)
+    slowest = max(map(time_needed_to_start, daemons), default=ZERO)
+    # The old Pods may not show their start any more, so the limit at least doubles.
+    needed = max((boot + slowest) * 1.5, 2 * timeout)
+    return ceil(needed / timedelta(minutes=5)) * 5
 
 
 def _describe_smaller_nodes(obs: Observation, reader: Reader, old: Claim) -> str:

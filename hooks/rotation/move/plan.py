@@ -8,13 +8,14 @@ from datetime import datetime, timedelta
 
 from hooks import names
 from hooks.rotation.health.controllers import REVISION_HASH_LABEL, read_workloads
-from hooks.rotation.health.verdict import RECENT, is_unsteady, startup_time
-from hooks.rotation.health.versions import version_hash
-from hooks.rotation.model.durations import ZERO
+from hooks.rotation.health.departures import Departure
+from hooks.rotation.health.recovery import startup_allowance
+from hooks.rotation.health.verdict import MAX_STARTUP, RECENT, is_unsteady, time_needed_to_start
+from hooks.rotation.health.versions import version_hash, workload_hash
 from hooks.rotation.model.moves import MovingWorkload, Stake
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError, budgets_of
-from hooks.rotation.model.records import Workload
+from hooks.rotation.model.records import VerificationRecord, Workload
 from hooks.rotation.move.movable import movable_pods
 from hooks.rotation.move.progress import is_counted, read_members
 from hooks.rotation.move.terms import slow_anywhere
@@ -72,6 +73,40 @@ def plan_workloads(
     if is_last_chance:
         planned.sort(key=lambda each: (each.stake >= Stake.OUTAGE, each.key in failed))
     return tuple(planned)
+
+
+def with_departures(
+    reader: Reader,
+    planned: Sequence[MovingWorkload],
+    departures: Sequence[Departure],
+    record: VerificationRecord,
+    patience: timedelta,
+) -> tuple[MovingWorkload, ...]:
+    """Return the planned workloads with those whose Pods have left already, so that these can go back."""
+    workloads = {each.workload.identity: each for each in planned}
+    for workload, pods in departures:
+        # The replacements may be failing by now, so only the rotation's record knows how the Pods were.
+        allowance = max(patience, startup_allowance(record, workload))
+        departed = MovingWorkload(
+            workload,
+            workload_key(pods[0]),
+            pods=0,
+            left=0,
+            limit=int(allowance.total_seconds()),
+            grace=int(pods[0].grace.total_seconds()),
+            stake=_stake_of(reader, workload, pods[0]),
+            was_unsteady=workload_hash(workload) in record.unsteady,
+            is_slow_anywhere=workload_hash(workload) in record.slow_anywhere,
+        )
+        known = workloads.get(workload.identity, departed)
+        workloads[workload.identity] = replace(
+            known,
+            workload=workload,
+            # During the graceful drain's restart, the old Pod and its replacement are the same replica.
+            pods=max(min(known.pods + len(pods), workload.ready), known.pods),
+            versions=tuple(sorted({*known.versions, *map(version_hash, pods)})),
+        )
+    return tuple(workloads.values())
 
 
 def _known_versions(reader: Reader, workload: Workload, pods: Sequence[Pod]) -> tuple[str, ...]:
@@ -141,11 +176,10 @@ def _limit(
     failed: Container[str],
 ) -> int:
     """Return the seconds that a replacement gets in any case, if it reports no error."""
-    took = max(startup_time(pod) or ZERO for pod in pods)
     is_outage = record.stake >= Stake.OUTAGE
     # One failed probe long ago looks like a slow start, and must not prolong an outage.
-    if is_outage and took > 2 * patience:
-        took = ZERO
+    believed = 2 * patience if is_outage else MAX_STARTUP
+    took = max(time_needed_to_start(pod, believed) for pod in pods)
     limit = max(patience, 2 * took)
     # The earlier failure may only have been a slow start.
     if record.key in failed and not is_outage:

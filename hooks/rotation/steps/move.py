@@ -16,7 +16,7 @@ from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.checks.rounds import pods_of_later_rounds
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.model.decision import POLL_DELAY, SHORT_RESYNC_DELAY, Decision, LogLine, Step
-from hooks.rotation.model.durations import format_timestamp
+from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.moves import MoveState
 from hooks.rotation.model.nodes import ClaimState
 from hooks.rotation.model.pods import Pod
@@ -28,8 +28,9 @@ from hooks.rotation.model.writes import (
     Write,
 )
 from hooks.rotation.move import pace
-from hooks.rotation.move.plan import plan_workloads
+from hooks.rotation.move.plan import plan_workloads, with_departures
 from hooks.rotation.move.progress import Progress
+from hooks.rotation.move.terms import seconds
 from hooks.rotation.move.wording import describe_wait
 from hooks.rotation.move_context import MovingRotation, is_last_chance_for_a_lock
 from hooks.rotation.reports.events import attempt_event, with_period
@@ -76,10 +77,15 @@ def begin_move(rotation: GovernedRotation) -> Decision:
         can_retry=can_retry,
         is_last_chance=is_last_chance_for_a_lock(rotation, now),
     )
+    started = now
+    if verification is not None and rotation.departures:
+        # The replacements of these Pods exist already, and a move watches only Pods that are newer than it.
+        started = verification.started
+        workloads = with_departures(reader, workloads, rotation.departures, verification, patience)
     is_untested = verification is not None and (verification.canary or verification.tests_revision)
     has_failed = rotation.pool.returns_in_a_row or any(each.key in failed for each in workloads)
     move = MoveState(
-        started=now.replace(microsecond=0),
+        started=started.replace(microsecond=0),
         successor=rotation.host_name,
         workloads=workloads,
         scouts=is_untested or bool(has_failed),
@@ -182,11 +188,23 @@ def _closes_successor(rotation: MovingRotation) -> bool:
     workloads = rotation.workloads
     if any(map(_needs_a_node, workloads)):
         return False
+    # A descheduler evicts the Pods of a tainted node, so the next Pod would not get to start either.
+    if any(map(_has_lost_a_replacement, workloads)):
+        return False
     # Otherwise consolidation could fill a node that turns out to be faulty.
     if pace.is_successor_in_doubt(rotation.move, workloads):
         return True
     # The scheduler prefers the emptiest node, so the Pods of other lanes would take the followers' capacity.
     return rotation.policy.parallelism > 1 and pace.is_scout_starting(rotation.move, workloads)
+
+
+def _has_lost_a_replacement(workload: Progress) -> bool:
+    """Return whether an awaited Pod was created too late to be the first replacement of an evicted Pod."""
+    record = workload.record
+    if record.since is None or not workload.outstanding:
+        return False
+    too_late = add_clamped(record.since, seconds(record.grace) + POLL_DELAY)
+    return any(each.pod.is_newer(too_late) for each in workload.unhealthy)
 
 
 def _needs_a_node(workload: Progress) -> bool:

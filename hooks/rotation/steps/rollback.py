@@ -9,7 +9,7 @@ from typing import Final
 
 from hooks import names
 from hooks.rotation.checks.failover import FAILOVER_ADVICE, describe_missing_failovers
-from hooks.rotation.checks.new_nodes import explain_new_node
+from hooks.rotation.checks.new_nodes import advise_more_time, explain_new_node
 from hooks.rotation.checks.pre_delete import Objection, find_reason_to_wait
 from hooks.rotation.cleanup.unused_nodes import is_new_node_ambiguous, unused_node_deletions
 from hooks.rotation.context import GovernedRotation
@@ -25,8 +25,13 @@ from hooks.rotation.model.writes import EmitEvent, Write
 from hooks.rotation.reports import events
 from hooks.rotation.reports.events import EVENT_REPEAT_PERIOD, attempt_event, started_event
 from hooks.rotation.reports.slow_surge import advise_on_rejection
-from hooks.rotation.state.annotations import Changes, clear_rotation, record_attempt_end
+from hooks.rotation.state.annotations import (
+    Changes,
+    clear_rotation,
+    record_attempt_end,
+)
 from hooks.rotation.state.records import to_annotation
+from hooks.rotation.steps.departures import verify_departures
 from hooks.rotation.steps.placeholder import (
     placeholder_creation_deadline,
     placeholder_rejection,
@@ -251,7 +256,7 @@ def fail_attempt(
             rotation.patch(changes),
             event,
         ),
-        annotations=clear_rotation(rotation.lane) | failed_at,
+        annotations=clear_rotation(rotation.lane) | failed_at | verify_departures(rotation),
         reports=(_failure_line(rotation, event, text, retry_count, rotation.now),),
     )
 
@@ -302,7 +307,7 @@ def postpone_attempt(
             event,
             end_attempt,
         ),
-        annotations=clear_rotation(rotation.lane),
+        annotations=clear_rotation(rotation.lane) | verify_departures(rotation),
         reports=(LogLine("attempt postponed", (("why", text),), once=event.name),),
     )
 
@@ -376,9 +381,16 @@ def _explain_timeout(rotation: GovernedRotation, cause: str) -> str:
 def _cause_of_timeout(rotation: GovernedRotation) -> str:
     """Return what is wrong with the new node, or "" if that is not known."""
     claim = rotation.claim
-    return claim.failure_cause or explain_new_node(
-        rotation.view.obs, rotation.reader.briefly(), claim
-    )
+    if claim.failure_cause:
+        return claim.failure_cause
+    obs = rotation.view.obs
+    reader = rotation.reader.briefly()
+    problem = explain_new_node(obs, reader, claim)
+    advice = advise_more_time(obs, reader, claim, rotation.policy.ready_timeout)
+    if not advice:
+        return problem
+    still_starting = "The new node was still starting. Check Karpenter's log for the cause"
+    return f"{problem or still_starting}. {advice}"
 
 
 def _pause_during_attempt(rotation: GovernedRotation) -> Reason | None:

@@ -214,7 +214,13 @@ def decide_to_delete(rotation: GovernedRotation) -> Decision:
         None if host is None else read_claim_of_node(rotation.reader, host, rotation.successor)
     )
     move = plan_verification(
-        view.obs, rotation.reader, rotation.policy, rotation.claim, Mode.SURGE, successor
+        view.obs,
+        rotation.reader,
+        rotation.policy,
+        rotation.claim,
+        Mode.SURGE,
+        successor,
+        rotation.departures,
     )
     if move is not None or names.MOVING in rotation.lane.leftovers:
         reserved[names.MOVING] = None if move is None else to_annotation(move)

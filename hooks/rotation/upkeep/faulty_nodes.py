@@ -5,6 +5,7 @@ The record of the halt names these Nodes, and :mod:`hooks.rotation.upkeep.closed
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Final
 
 from hooks.rotation.checks.closing import can_spare_node
@@ -27,7 +28,12 @@ def find_faulty_nodes(view: View, policy: Policy, failures: FailedRotations) -> 
         # A Pod that a repair has moved needs its time to start on the corrected node.
         verdicts = judge_moved_pods(view.reader, record, policy.safety, workload, view.now)
         failed += sorted(each.pod.node_name for each in verdicts if each.deadline <= view.now)
-    new = {claim.node_name: claim for claim in new_claims(view.obs, record)}
+    # A node that is newer than the halt and its repairs was launched for a Pod that the closed Nodes kept
+    # away, or that a descheduler evicted from them. Closing that node would only cause the next launch.
+    ends = (lane.last_rotation_at for lane in view.pool.lanes)
+    latest = max((failures.at, *(end for end in ends if isinstance(end, datetime))))
+    existing = (claim for claim in new_claims(view.obs, record) if claim.created <= latest)
+    new = {claim.node_name: claim for claim in existing}
     claims = [new[name] for name in dict.fromkeys(failed) if name and name in new][:_MAX_NODES]
     governed = Governed(view.obs, policy)
     candidates = (governed.candidate(view.reader, claim, Mode.SURGE) for claim in claims)
