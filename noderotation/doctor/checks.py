@@ -9,6 +9,7 @@ from typing import Final
 from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
 from noderotation.doctor import permissions, servers, versions
+from noderotation.doctor.descheduler import check_descheduler
 from noderotation.doctor.dry_runs import check_dry_runs
 from noderotation.doctor.hold_queries import check_hold_queries
 from noderotation.doctor.hook_calls import check_hook_calls
@@ -39,6 +40,7 @@ def run_checks(
         yield from run(name, partial(check, installation))
     yield from check_dry_runs(installation, pools)
     yield from run("eviction-webhook", partial(check_webhook, installation))
+    yield from run("descheduler", partial(check_descheduler, installation))
     yield from check_hold_queries(installation, prometheus)
     # This group is last, because it can wait for a minute.
     yield from check_hook_calls(installation, wait)
