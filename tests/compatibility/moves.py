@@ -69,6 +69,11 @@ def _add_query(run: Run) -> None:
     run.cluster.touch(policy)
 
 
+def _awaits_a_pod(stage: Stage) -> bool:
+    pods = stage.objects[POD].values()
+    return any(app_of(pod) and "nodeName" in pod["spec"] and not is_ready(pod) for pod in pods)
+
+
 def _soaks(stage: Stage) -> bool:
     return "recovered" in move_of(stage.objects)
 
@@ -107,8 +112,8 @@ _JOURNEYS: Final = (
     _journey(
         "hold in mid-move",
         move.two_workloads,
-        *on(always, failing("web", "mail")),
-        *on(move.scout_is_starting, _add_query, failing("web")),
+        *on(always, failing("web")),
+        *on(_awaits_a_pod, _add_query),
         *on(announced("OnHold"), failing()),
         *_END_OF_HOLD,
     ),

@@ -149,7 +149,12 @@ def _open_the_next_window(course: Moving) -> None:
     course.cluster.touch(claim)
 
 
-@each("freeze|abort")
+@each("freeze", lambda stored: "returned" in move_of(stored.objects), since=(0, 6))
+def test_a_pod_that_has_failed_during_a_freeze_goes_back(stored: Cluster) -> None:
+    _assert_has_gone_back(Moving(stored, failing=SCOUTS), stored)
+
+
+@each("freeze|abort", lambda stored: "returned" not in move_of(stored.objects))
 @pytest.mark.slow_except(one_in=3)
 def test_a_stopped_move_evicts_nothing_and_is_finished_in_the_next_window(stored: Cluster) -> None:
     course = Moving(stored)

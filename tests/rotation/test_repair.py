@@ -13,6 +13,7 @@ from hooks.rotation.checks.hazards import find_hazards
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step, Urgency
+from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -24,7 +25,7 @@ from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.reasons import Reason
 from hooks.rotation.model.records import DriftProbe, FailedRotations, VerificationRecord
 from hooks.rotation.model.selectors import Selector
-from hooks.rotation.model.urgent import REPAIR_TIME, Repairs, UrgentRequest
+from hooks.rotation.model.urgent import Repairs, UrgentRequest
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.reports.failed_workloads import find_troubles
 from hooks.rotation.reports.present.report import present_of
@@ -47,7 +48,7 @@ NOW_OPEN = Window("UTC", frozenset(range(7)), 19 * 60, 23 * 60)
 PLAIN = Policy("api", Selector(), (NIGHTS,), rotate_drifted=True, move_first=True)
 POLICY = replace(PLAIN, repairs_outside_windows=True)
 NONE, ONLY_NEW = frozenset[str](), frozenset({"new"})
-URGENT = Repairs(NOW, NOW + REPAIR_TIME, ONLY_NEW, ONLY_NEW)
+URGENT = Repairs(NOW, NOW + HALF_A_DAY, ONLY_NEW, ONLY_NEW)
 WAITING = replace(URGENT, claims=NONE)
 DEAD = (stopped("db-0"),)
 MIXED = (*DEAD, pod("web-0", "new"))
@@ -128,7 +129,7 @@ def test_a_damaged_or_invented_record_is_replaced(forged: Repairs | Malformed) -
 
 
 def test_an_expired_request_is_renewed_only_for_a_node_that_still_qualifies() -> None:
-    expired = replace(URGENT, since=NOW - REPAIR_TIME, until=NOW)
+    expired = replace(URGENT, since=NOW - HALF_A_DAY, until=NOW)
     assert why_not(view_of(pool=with_repair(expired))) is Reason.OUTSIDE_WINDOW
     assert written(view_of(pool=with_repair(expired))) == URGENT
     assert written(view_of(MIXED, with_repair(expired), PLAIN)) == replace(expired, claims=NONE)

@@ -26,7 +26,7 @@ def drifted_pool(*apps: str, first_created: str = YOUNG, **spec: Any) -> Run:
     for number, letters in enumerate(apps):
         name = f"n{number:02}"
         world.claims.append(nodeclaim(name, created=YOUNG if number else first_created))
-        set_drifted(world.claims[-1], later(NOW, -7200))
+        set_drifted(world.claims[-1], "2026-11-29T18:00:00Z")
         world.nodes.append(node(name))
         pods += [replica(letter, name) for letter in letters]
     return Run(Journey("order", lambda: with_replicas(world, *pods)))

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Final
+from datetime import datetime
 
 from hooks.rotation.checks.hazards import health_unknown
 from hooks.rotation.health.moved_pods import FailingPod, find_failures
@@ -18,7 +17,7 @@ from hooks.rotation.health.revisions import claim_of_node
 from hooks.rotation.health.verdict import RECENT, time_to_fail
 from hooks.rotation.model.blame import Witness, against_the_revision, blame, witnesses_of
 from hooks.rotation.model.blockers import StartBlocker
-from hooks.rotation.model.durations import add_clamped, format_timestamp
+from hooks.rotation.model.durations import HALF_A_DAY, add_clamped, format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy, Safety
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -27,9 +26,6 @@ from hooks.rotation.model.records import VerificationRecord
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.halt import halt_of
 from hooks.rotation.state.workloads import workload_key
-
-_REST_OF_THE_WINDOW: Final = timedelta(hours=12)
-"""How long after a rotation several failing workloads stop all drains, even that of an expiring node."""
 
 
 def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) -> list[FailingPod]:
@@ -62,16 +58,17 @@ def blocker_of_any_drain(
     except ReadError as error:
         return StartBlocker(Reason.HEALTH_UNKNOWN, detail=describe_read_error(error))
     if evidence := evidence_for_a_halt(failures, pool, policy.safety, now):
-        until = add_clamped(now, _REST_OF_THE_WINDOW)
+        until = add_clamped(now, HALF_A_DAY)
         return _blocker(evidence[0], until, "The new nodes appear to be faulty")
     for failure in failures:
         if now < failure.verdict.deadline:
             time = format_timestamp(failure.verdict.deadline)
             consequence = f"No node is drained until the Pod has recovered, or until {time}"
             return _blocker(failure, failure.verdict.deadline, consequence)
-    recent = [each for each in failures if now - each.rotation.started < _REST_OF_THE_WINDOW]
+    # For the rest of the window, several failing workloads stop all drains, even that of an expiring node.
+    recent = [each for each in failures if now - each.rotation.started < HALF_A_DAY]
     if _concern_the_nodepool(recent):
-        until = add_clamped(min(each.rotation.started for each in recent), _REST_OF_THE_WINDOW)
+        until = add_clamped(min(each.rotation.started for each in recent), HALF_A_DAY)
         return _several_fail(recent, until)
     return None
 

@@ -19,14 +19,13 @@ from hooks.rotation.health.recovery import has_no_working_pod, judge_moved_pods
 from hooks.rotation.health.shortages import short_since
 from hooks.rotation.health.verdict import RECENT, Terms, judge
 from hooks.rotation.model.blame import returns_against_the_revision
-from hooks.rotation.model.durations import ALWAYS
+from hooks.rotation.model.durations import ALWAYS, HALF_A_DAY
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import ListTooLongError, Reader
 from hooks.rotation.model.records import FailedRotations, Workload
-from hooks.rotation.model.urgent import REPAIR_TIME
 from hooks.rotation.model.verdicts import Cause, Sign, Verdict
 from hooks.rotation.successor.pod_requests import is_disrupted
 
@@ -159,7 +158,7 @@ class NodeExaminer:
         # A workload that was broken before its Pod moved has a new Pod, but an old shortage.
         if (short := short_since(self._reader, failure.workload)) > ALWAYS:
             began = min(began, short)
-        return drifted - REPAIR_TIME <= began <= drifted
+        return drifted - HALF_A_DAY <= began <= drifted
 
     def _began(self, failure: _Failure) -> datetime:
         pod = failure.verdict.pod
@@ -187,7 +186,7 @@ class NodeExaminer:
         if crash is None:
             return False
         # A daily crash is at most a day and a night ago.
-        return self._now - (crash.restarted or self._now) < 3 * REPAIR_TIME
+        return self._now - (crash.restarted or self._now) < 3 * HALF_A_DAY
 
     def _is_rolled_back(self, claim: Claim) -> bool:
         """Return whether an older node is not Drifted, which shows that a user has taken a change back."""

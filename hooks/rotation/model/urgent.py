@@ -12,8 +12,6 @@ from typing import Final
 from hooks.rotation.model.durations import MAX_CLOCK_SKEW, ZERO
 
 MAX_DURATION: Final = timedelta(hours=24)
-REPAIR_TIME: Final = timedelta(hours=12)
-"""How long after a failure a change counts as the answer to it, and how long a repair's window lasts."""
 OVERTIME: Final = timedelta(hours=1)
 """How long after the end of its maintenance window, or of its request, a move still evicts Pods."""
 

@@ -25,7 +25,7 @@ from hooks.rotation.health.recovery import (
 from hooks.rotation.health.revisions import expected_revision, proven_at
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.health.verdict import RECENT
-from hooks.rotation.model.decision import LogLine, Upkeep
+from hooks.rotation.model.decision import POLL_DELAY, LogLine, Upkeep
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import Reader, ReadError
@@ -36,8 +36,6 @@ from hooks.rotation.state.records import to_annotation
 from hooks.rotation.upkeep.faulty_nodes import find_faulty_nodes
 from hooks.rotation.upkeep.halt_handover import call_attention, copy_in, own_share
 
-_POLL_DELAY: Final = timedelta(seconds=20)
-"""How often a halted NodePool checks whether its workloads have recovered."""
 _MAX_NODES_TO_READ: Final = 5
 
 
@@ -88,7 +86,8 @@ def _keep_halted(view: View, failures: FailedRotations, current: FailedRotations
     current = replace(current, deadline=first_deadline(view), trial="")
     changes = {} if current == failures else {names.VERIFICATION_FAILED: to_annotation(current)}
     event = halted_event(view, current)
-    return Upkeep(changes, events=(event,), resync_after=_POLL_DELAY)
+    # Changes to Pods cause no sync, so a halt looks at them as often as the watch does.
+    return Upkeep(changes, events=(event,), resync_after=POLL_DELAY * 3)
 
 
 def _resume(view: View, failures: FailedRotations, evidence: Evidence) -> Upkeep:

@@ -18,14 +18,14 @@ from hooks.rotation.health.drift import drifted_early, next_node_differs
 from hooks.rotation.health.verdict import RECENT
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Decision, Step, Upkeep
-from hooks.rotation.model.durations import add_clamped
+from hooks.rotation.model.durations import HALF_A_DAY, add_clamped
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import ReadError
 from hooks.rotation.model.records import FailedRotations
-from hooks.rotation.model.urgent import REPAIR_TIME, Repairs
+from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.model.writes import EmitEvent
 from hooks.rotation.policy.due import has_drift_loop
 from hooks.rotation.reports.events import event_about, event_name
@@ -122,7 +122,7 @@ def _updated(
     stored = view.pool.repairs
     now = view.now.replace(microsecond=0)
     if stored is None or not stored.is_plausible(now) or (urgent and not stored.is_open(now)):
-        return Repairs(now, now + REPAIR_TIME, urgent, broken)
+        return Repairs(now, now + HALF_A_DAY, urgent, broken)
     return replace(stored, claims=(stored.claims | urgent) & (broken - waiting), broken=broken)
 
 

@@ -108,13 +108,11 @@ def test_a_halt_is_urgent_until_a_node_shows_another_image(image: str, *, is_urg
     assert not is_halt_urgent(View(*observe("4h", policy(), pool(), newest)))
 
 
-@pytest.mark.parametrize(("grace", "action"), [("1h", Action.WAIT), (None, Action.DELETE_POD)])
-def test_the_page_for_a_blocked_drain_says_to_delete_the_dead_pod(
-    grace: str | None, action: Action
-) -> None:
+@pytest.mark.parametrize("grace", ["1h", None])
+def test_the_page_for_a_blocked_drain_says_to_delete_the_dead_pod(grace: str | None) -> None:
     repairs = Repairs(NOW, NOW + timedelta(hours=12), frozenset("a"), frozenset("a"))
     repairing = pool(marks=ours(repair=to_annotation(repairs), active_rotation="a"))
     closed = budget("web") | {"status": {"disruptionsAllowed": 0, "desiredHealthy": 1}}
     drained = node("a", "200h", grace=grace, deleted="3h50m")
     world = (policy(), repairing, FIRST, drained, deployment("web"), dead_pod(), closed)
-    assert present_of(View(*observe("4h", *world)), [WEB]).step.action is action
+    assert present_of(View(*observe("4h", *world)), [WEB]).step.action is Action.DELETE_POD
