@@ -181,7 +181,7 @@ def test_the_folder_of_examples_has_a_reserve_and_a_drift_deadline() -> None:
     ) in result.stdout
     assert "Found 0 fatal findings, 0 warnings," in result.stdout
     spec = yaml.safe_load((EXAMPLES / "policy.yaml").read_text(encoding="utf-8"))["spec"]
-    assert spec["drift"] == {"soak": "20h", "deadline": "120h"}
+    assert spec["drift"] == {"soak": "20h", "deadline": "120h", "repairOutsideWindows": True}
     folder = EXAMPLES / "saturday-only"
     assert f"note: The subfolder {folder} was not read. Add -R to read it.\n" in result.stdout
 

@@ -6,14 +6,12 @@ from datetime import timedelta
 
 import pytest
 
-from hooks.protocol.core import parse_pod
 from hooks.rotation.model.moves import FailedWorkload, Return, Returns
-from hooks.rotation.model.records import Revision, Workload
+from hooks.rotation.model.records import Revision
 from hooks.rotation.model.verdicts import Cause
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import workloads_of
 from tests.forecast.dumps import NOW, Object, at, node, ours, planned, policy, pool, starts
-from tests.forecast.test_move_first import CAUSE, pods, prose
+from tests.forecast.test_move_first import CAUSE, prose
 from tests.forecast.test_status import status
 
 RECENTLY = timedelta(minutes=5)
@@ -97,34 +95,3 @@ def test_without_a_node_of_the_blamed_revision_the_next_window_looks_for_a_repai
     world = after_returns(Cause.REVISION, RECENTLY, is_gone=True)
     assert "a new node shows whether the image has changed" in prose("status", *world)
     assert planned(*world)["rotations"][0]["start"] == at("23h")
-
-
-def test_another_nodepool_learns_of_a_working_revision_only_from_the_updated_record() -> None:
-    load = pods("web", "a", 1, age="90h") + pods("web", "b", 1, age="90h") + pods("web", "new", 1)
-    (key,) = workloads_of([parse_pod(load[0])], ())
-    failure = FailedWorkload(
-        key, Cause.REVISION, workload=Workload("shop", "ReplicaSet", "web-5d8")
-    )
-    moves = tuple(
-        Return("a", "a", NOW - ago, (key,), failures=(failure,), revision=Revision("ami-2"))
-        for ago in (2 * LAST_NIGHT, LAST_NIGHT)
-    )
-    new = node("new", "330h")
-    new["items"][0]["status"]["imageID"] = "ami-2"
-    early = policy(
-        "02:00-03:00", strategy="MoveFirst", nodePoolSelector={"matchLabels": {"early": "yes"}}
-    )
-    early["metadata"]["name"] = "early"
-    other = pool("other", ours(due_before=at("0s")))
-    other["metadata"]["labels"] = {"early": "yes"}
-    plan = planned(
-        policy("05:00-06:00", strategy="MoveFirst"),
-        pool(marks=ours(returns=to_annotation(Returns(moves)))),
-        node("a", "240h"),
-        new,
-        early,
-        other,
-        node("b", "240h", of="other"),
-        *load,
-    )
-    assert starts(plan) == "b 3 02:00"

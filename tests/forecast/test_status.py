@@ -60,6 +60,7 @@ def test_a_pool_that_waits_for_its_window() -> None:
         "verifications": [],
         "skipped": [],
         "brokenWorkloads": [],
+        "brokenNodeClaims": [],
         "driftLoop": None,
         "driftedNodes": 0,
         "driftFindings": [],

@@ -43,9 +43,9 @@ def test_the_flag_sets_the_limit(life: str, limit: str, expected: list[str]) -> 
 @pytest.mark.parametrize(
     ("days", "drift", "lower"),
     [
-        ("Mon-Fri", {"soak": "20h", "deadline": "120h"}, "552h"),
-        ("Wed,Sat", {"deadline": "120h"}, "552h"),
-        ("Sat", {"deadline": "120h"}, "384h"),
+        ("Mon-Fri", {"soak": "20h", "deadline": "120h", "repairOutsideWindows": True}, "552h"),
+        ("Wed,Sat", {"deadline": "120h", "repairOutsideWindows": True}, "552h"),
+        ("Sat", {"deadline": "120h", "repairOutsideWindows": True}, "384h"),
     ],
 )
 def test_rare_windows_get_no_soak_and_a_hard_limit_leaves_two_windows(
