@@ -110,6 +110,9 @@ def _forced_pods(ours: Timeline, alone: Timeline) -> Iterator[str]:
             continue
         if not drain.rotated:
             continue
+        # A repair has no other way to take a dead Pod off its bad node, if a PDB protects that Pod.
+        if drain.node in ours.bad_nodes and not is_serving(stop.pod):
+            continue
         if stop.app not in anyway and not _was_lasting(ours, stop, drain):
             yield f"{stop} was forced, and Karpenter alone forces no Pod of {stop.app}"
         # The graceful drain can open a PDB, so a forced Pod is not always foreseen.
