@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Final
 
@@ -52,7 +52,7 @@ def failed_claims(
 
 
 def next_node_differs(
-    obs: Observation, record: VerificationRecord, hosts: Iterable[str] = ()
+    obs: Observation, record: VerificationRecord, hosts: Sequence[str] = ()
 ) -> bool:
     """Return whether the NodePool's next node will differ from those on which the rotation's Pods failed.
 
@@ -60,6 +60,9 @@ def next_node_differs(
     """
     # Karpenter no longer updates the conditions of a node that it drains.
     failed = [c for c in failed_claims(obs, record, hosts) if c.drifted or not c.deleting]
+    # A node can be Drifted for what its revision does not show, so those on which Pods failed come first.
+    named = {record.successor, *record.hosts, *hosts}
+    failed = [claim for claim in failed if claim.node_name in named] or failed
     if not all(claim.drifted for claim in failed):
         return False
     if any(is_outdated(obs, claim, record) for claim in failed):
