@@ -9,7 +9,7 @@ import pytest
 
 from hooks import names
 from hooks.protocol.records import parse_record
-from hooks.rotation.checks.hazards import find_hazards
+from hooks.rotation.checks.hazards import find_hazards, job_hazards
 from hooks.rotation.checks.start import claim_blocker, pool_blocker
 from hooks.rotation.context import View
 from hooks.rotation.model.decision import Decision, Step, Urgency
@@ -212,6 +212,25 @@ def test_a_dead_pod_is_no_reason_to_skip_its_broken_node() -> None:
     claim = replace(NEW, termination_grace_period=HOUR)
     assert len(find_hazards(view_of(dead).reader, Safety(), claim, NOW)) == 2
     assert find_hazards(view_of(dead, with_repair(URGENT)).reader, Safety(), claim, NOW) == []
+
+
+@pytest.mark.parametrize(
+    ("pool", "awaited"),
+    [
+        (POOL, ["shop/dead-0", "shop/running-0"]),
+        (with_repair(replace(URGENT, claims=NONE, broken=NONE)), ["shop/dead-0", "shop/running-0"]),
+        (with_repair(WAITING), ["shop/running-0"]),
+        (with_repair(URGENT), []),
+    ],
+)
+def test_a_job_delays_only_a_repair_that_can_wait(pool: Pool, awaited: list[str]) -> None:
+    jobs = (
+        stopped("dead-0", controller_kind="Job"),
+        pod("running-0", "new", controller_kind="Job"),
+    )
+    assert [
+        each.pod for each in job_hazards(view_of(jobs, pool).reader, POLICY, NEW, NOW)
+    ] == awaited
 
 
 @pytest.mark.parametrize(("stored", "words"), [(URGENT, "now,"), (WAITING, "next maintenance")])

@@ -104,6 +104,11 @@ def dead_pods(run: Timeline) -> list[str]:
     return [name_of(pod) for pod in pods if not is_serving(pod)]
 
 
+def endless_jobs(it: App) -> None:
+    """A Job whose Pods fill the nodes that exist, and outlast the run."""
+    it.create("batch/v1", "Job", {"parallelism": 6, "completions": 6, "template": it.task(9 * DAY)})
+
+
 WEBS = each_of(3, catalogue.web, pdb=False)
 SINGLES = each_of(8, catalogue.single)
 MIXED = [*each_of(3, catalogue.single), *each_of(6, catalogue.single, cpu=SMALL)]
@@ -119,6 +124,7 @@ TWO_SMALL = {MIXED[3].name, MIXED[8].name}
         pytest.param(weekend(*SINGLES, crashes=True), id="crash loops"),
         pytest.param(weekend(*WEBS, strategy="Surge"), id="Surge"),
         pytest.param(weekend(*WEBS, drift=NO_OPT_IN), id="nothing works, without the field"),
+        pytest.param(weekend(*WEBS[:1], app(endless_jobs, LOAD - HOUR)), id="beside Jobs"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL), id="two apps"),
         pytest.param(weekend(*MIXED, fails=TWO_SMALL, crashes=True), id="two apps crash"),
         pytest.param(weekend(*MIXED, fails={MIXED[3].name}), id="one app"),

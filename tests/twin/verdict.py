@@ -153,12 +153,20 @@ def _killed_jobs(run: Timeline) -> Iterator[str]:
             yield f"{stop} was killed, although a move leaves Jobs to Karpenter"
         elif drain.rotated and stop.forced:
             yield f"the protected {stop} was killed"
-        elif drain.rotated and not _is_last_chance(run, drain):
+        elif drain.rotated and not _is_last_chance(run, drain) and not _ends_an_outage(run, drain):
             yield f"{stop} was killed before the node's last window"
         elif is_true(drain.claim[-1].obj, "DisruptionReason") and drain.node in _closed(
             run, drain.at, drain.pool
         ):
             yield f"{stop} was killed, because Karpenter consolidated the closed node"
+
+
+def _ends_an_outage(run: Timeline, drain: Drain) -> bool:
+    """Return whether the node is a bad one, on which a workload that is down has a Pod."""
+    pods = [pod for pod in run.before("Pod", drain.at) if is_service(pod)]
+    up = {namespace_of(pod) for pod in pods if is_serving(pod)}
+    here = {namespace_of(pod) for pod in pods if node_of(pod) == drain.node}
+    return drain.node in run.bad_nodes and not here <= up
 
 
 def _closed(run: Timeline, at: datetime, pool: str) -> set[str]:
