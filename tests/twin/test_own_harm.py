@@ -34,9 +34,10 @@ def launches_after(run: Timeline, span: timedelta) -> int:
 
 
 @pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
-def test_a_request_that_meets_a_bad_image_launches_few_nodes(strategy: str) -> None:
+@pytest.mark.parametrize("others", [0, 2], ids=["one app", "three apps"])
+def test_a_request_that_meets_a_bad_image_launches_few_nodes(strategy: str, others: int) -> None:
     cluster = recommended(
-        *singles(2),
+        *singles(others),
         app(catalogue.web),
         app(incidents.bad_image, DAY + 10 * HOUR, repair=NEVER),
         app(rotate_now, REQUESTED),
