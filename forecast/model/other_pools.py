@@ -24,7 +24,7 @@ from hooks.rotation.model.nodes import Claim, Node
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.reader import pods_with_volumes
-from hooks.rotation.move.repairs import can_be_avoided, superseded
+from hooks.rotation.move.fixes import can_be_avoided, superseded
 from hooks.rotation.policy.unrotatable import is_at_limit
 
 

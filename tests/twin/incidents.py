@@ -178,7 +178,7 @@ def failing_replica(app: App) -> None:
         app.after(app.until(12 * HOUR), fail)
 
     # Small replicas that keep apart land on the existing nodes, of which one is rotated first.
-    app.deploy(3, app.template("10m", affinity=_preferably_apart(app)))
+    app.deploy(3, app.template("10m", affinity=preferably_apart(app)))
     app.after(6 * HOUR, release)
 
 
@@ -188,7 +188,7 @@ def _machines_with_image(app: App, image: str) -> set[str]:
     return {each["providerID"] for each in states if each.get("imageID") == image}
 
 
-def _preferably_apart(app: App) -> Object:
+def preferably_apart(app: App) -> Object:
     apart = {
         "labelSelector": {"matchLabels": {"app": app.name}},
         "topologyKey": "kubernetes.io/hostname",
@@ -317,7 +317,7 @@ def broken_tenant(app: App, lasts: timedelta) -> None:
 
     Some days later the app's team releases a fix, and tells nobody.
     """
-    affinity = _preferably_apart(app)
+    affinity = preferably_apart(app)
     app.deploy(len(app.api.find("Node")), app.template("10m", affinity=affinity, nodeSelector={}))
 
     def lose_image() -> None:

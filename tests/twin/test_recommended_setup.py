@@ -85,6 +85,12 @@ def stopped(stop: str | None) -> Cluster:
     return replace(NEIGHBOURS, arrivals=[app(incidents.stopped_move, stop=stop)])
 
 
+def test_a_database_that_gets_no_image_is_back_within_a_minute() -> None:
+    run = play(stopped(None))
+    assert run.moves[0].returned
+    assert 0 < measure(run)[OUTAGE] < 60
+
+
 @pytest.mark.parametrize("stop", ["suspend", "pause", "abort"])
 def test_stopping_in_mid_move_is_no_worse_than_doing_nothing(stop: str) -> None:
     run = play(stopped(stop))

@@ -146,6 +146,27 @@ def test_the_pin_ends_the_outage_within_an_hour_of_stock_karpenter(cluster: Clus
     assert all(page.resolved is not None for page in pages)
 
 
+def test_dead_pods_do_not_wait_for_the_soak_of_their_working_neighbours() -> None:
+    small = MIXED[3:]
+    run = play(weekend(*small, fails=TWO_SMALL, safety={"canarySoak": "30m"}))
+    down = last_outages(run)
+    assert down.keys() == TWO_SMALL
+    assert max(down.values()) < PINNED - LOAD + 5 * MINUTE
+
+
+def everywhere(it: App) -> None:
+    """A replica for each of three nodes, under a PDB that evicts none once all are dead."""
+    it.deploy(3, it.template(SMALL, affinity=incidents.preferably_apart(it)))
+    it.budget(maxUnavailable=1)
+
+
+def test_a_pdb_that_keeps_dead_pods_on_one_node_delays_no_other_repair() -> None:
+    run = play(weekend(*SINGLES[:3], app(everywhere, 15 * HOUR)))
+    down = last_outages(run)
+    assert max(down[each.name] for each in SINGLES[:3]) < PINNED - LOAD + 15 * MINUTE
+    assert dead_pods(run) == []
+
+
 def test_without_the_field_a_node_with_working_pods_goes_first_in_the_next_window() -> None:
     advice: list[str] = []
 

@@ -48,7 +48,7 @@ from hooks.rotation.state.workloads import (
     other_pools,
     reservations_elsewhere,
     reservations_of,
-    workloads_on,
+    workloads_to_reserve,
 )
 from hooks.rotation.successor.nodepool_limits import limits_blocking_successor
 from hooks.rotation.successor.size_class import size_class
@@ -330,7 +330,7 @@ class Candidate:
 
         A workload is a group of Pods that share a controller or a PodDisruptionBudget.
         """
-        return workloads_on(self.reader, self.claim.node_name)
+        return workloads_to_reserve(self.reader, self.situation.pool, self.claim)
 
     @property
     def moves_first(self) -> bool:

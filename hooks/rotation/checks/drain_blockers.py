@@ -157,10 +157,10 @@ def is_kept_although_unready(
     """Return whether the Pod is not Ready, and its PodDisruptionBudget should still delay the drain."""
     if pod.ready or pod.deleting or not refusing_budgets(pod, budgets):
         return False
-    return not is_being_repaired(reader, claim)
+    return not must_release_dead_pods(reader, claim)
 
 
-def is_being_repaired(reader: Reader, claim: Claim) -> bool:
+def must_release_dead_pods(reader: Reader, claim: Claim) -> bool:
     """Return whether the node's unready Pods can recover only by leaving it, as in a rollback."""
     for pool in reader.pools():
         if claim.name in pool.broken_nodes:

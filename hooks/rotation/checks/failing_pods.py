@@ -36,10 +36,10 @@ def failures_under(policy: Policy, reader: Reader, pool: Pool, now: datetime) ->
     failures = find_failures(reader, pool, policy.safety, now)
     if pool.urgent_until(now) is None and not pool.broken_nodes:
         return failures
-    return [each for each in failures if not _is_rolled_back(reader, pool, each, now)]
+    return [each for each in failures if not _is_being_replaced(reader, pool, each, now)]
 
 
-def _is_rolled_back(reader: Reader, pool: Pool, failure: FailingPod, now: datetime) -> bool:
+def _is_being_replaced(reader: Reader, pool: Pool, failure: FailingPod, now: datetime) -> bool:
     """Return whether a repair or ``rotate --now`` is taking the failing Pod's revision away."""
     claim = claim_of_node(reader, reader.node(failure.pod.node_name))
     if claim is None or not claim.drifted:

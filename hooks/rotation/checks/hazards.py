@@ -21,9 +21,9 @@ from hooks.rotation.checks.budgets import (
     remark_on_owner,
 )
 from hooks.rotation.checks.drain_blockers import (
-    is_being_repaired,
     is_kept_although_unready,
     join_for_event,
+    must_release_dead_pods,
     pods_to_drain,
 )
 from hooks.rotation.checks.failover import database_problem
@@ -124,7 +124,7 @@ def find_hazards(
         protections = list(_protection_hazards(pod, claim, now))
         # A service that the node has broken has nothing left to protect.
         if protections and (
-            pod.ready or pod.runs_to_completion or not is_being_repaired(reader, claim)
+            pod.ready or pod.runs_to_completion or not must_release_dead_pods(reader, claim)
         ):
             found += protections
         try:

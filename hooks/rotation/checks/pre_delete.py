@@ -40,7 +40,7 @@ from hooks.rotation.state.lanes import belongs_to_other_rotation
 from hooks.rotation.state.workloads import (
     find_overlapping_reservation,
     reservations_of_others,
-    workloads_on,
+    workloads_to_reserve,
 )
 from hooks.rotation.successor.images import images_to_pull
 from hooks.rotation.successor.larger_node import TentativeSize, larger_requests
@@ -117,7 +117,7 @@ def find_reason_to_wait(
     lane = pool.lane_of(claim.name)
     reservations = reservations_of_others(reader, pool, lane, write.policies, write.now)
     blocking = [each for each in reservations if each.blocks_deletion_by(pool.name, lane)]
-    workloads = workloads_on(reader, claim.node_name) if blocking else frozenset()
+    workloads = workloads_to_reserve(reader, pool, claim) if blocking else frozenset()
     if (reservation := find_overlapping_reservation(blocking, workloads)) is not None:
         return Objection(Reason.WORKLOAD_BUSY, reservation.message)
     canary = canary_ahead(reader, pool, lane) if safety.enforce else None

@@ -8,7 +8,7 @@ from typing import Final
 
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
-from hooks.rotation.model.records import VerificationRecord
+from hooks.rotation.model.records import FailedRotations, VerificationRecord
 
 EARLY_DRIFT: Final = timedelta(minutes=10)
 """The age up to which the drift of a node is suspicious. Karpenter marks all nodes within this time too."""
@@ -39,11 +39,15 @@ def is_outdated(obs: Observation, claim: Claim, record: VerificationRecord | Non
     return not drifted_early(claim)
 
 
+def _hosts_of(record: VerificationRecord, others: Iterable[str]) -> set[str]:
+    return {record.successor, *record.hosts, *others} - {""}
+
+
 def failed_claims(
     obs: Observation, record: VerificationRecord, hosts: Iterable[str] = ()
 ) -> list[Claim]:
     """Return the nodes to which a failed rotation has moved Pods, and the others of their new revision."""
-    named = {record.successor, *record.hosts, *hosts} - {""}
+    named = _hosts_of(record, hosts)
     return [
         claim
         for claim in obs.claims
@@ -61,7 +65,7 @@ def next_node_differs(
     # Karpenter no longer updates the conditions of a node that it drains.
     failed = [c for c in failed_claims(obs, record, hosts) if c.drifted or not c.deleting]
     # A node can be Drifted for what its revision does not show, so those on which Pods failed come first.
-    named = {record.successor, *record.hosts, *hosts}
+    named = _hosts_of(record, hosts)
     failed = [claim for claim in failed if claim.node_name in named] or failed
     if not all(claim.drifted for claim in failed):
         return False
@@ -82,3 +86,8 @@ def next_node_differs(
     if obs.pool.template_hash not in {"", record.new.nodepool_hash}:
         return True
     return any(c.created >= record.started and c.revision != record.new for c in current)
+
+
+def is_corrected(obs: Observation, halt: FailedRotations) -> bool:
+    """Return whether the next node will differ from all nodes that the halt blames."""
+    return next_node_differs(obs.of_pool(halt.move.pool), halt.move, halt.faulty)

@@ -40,6 +40,11 @@ class Sign(StrEnum):
         """Whether the kubelet reports an error for a container."""
         return self in {Sign.MISSING_OBJECT, Sign.PULL_FAILED, Sign.START_ERROR, Sign.CRASHING}
 
+    @property
+    def may_lack_the_image(self) -> bool:
+        """Whether the Pod may start on a node that has its image already."""
+        return self in {Sign.MISSING_OBJECT, Sign.PULL_FAILED}
+
 
 class Cause(StrEnum):
     """What a failure points to."""

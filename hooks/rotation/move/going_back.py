@@ -17,7 +17,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import Safety
 from hooks.rotation.model.reader import Reader
-from hooks.rotation.model.verdicts import Sign, Verdict
+from hooks.rotation.model.verdicts import Verdict
 from hooks.rotation.move.lateness import pods_sent_back
 from hooks.rotation.move.progress import Progress
 from hooks.rotation.move.terms import seconds
@@ -25,7 +25,6 @@ from hooks.rotation.move.terms import seconds
 RETURN_TIME: Final = timedelta(minutes=5)
 """How long the Pods of a failed workload have to get back, apart from the time that they take to stop."""
 MAX_CLOSED_NODES: Final = 20
-_SIGNS_OF_NO_IMAGE: Final = frozenset({Sign.PULL_FAILED, Sign.MISSING_OBJECT})
 _SCHEDULER_DELAY: Final = timedelta(seconds=2)
 """How long the scheduler gets to see the changed Nodes. It also tells a failed Pod from its replacement."""
 
@@ -94,7 +93,7 @@ def nodes_to_avoid(
     for claim in newest_first:
         if (old.drifted and not claim.drifted) or claim.pool != old.pool:
             closed.append(claim.node_name)
-    if any(v.sign in _SIGNS_OF_NO_IMAGE for each in returning for v in failed_pods(each)):
+    if any(v.sign.may_lack_the_image for each in returning for v in failed_pods(each)):
         # Only the old node is known to have the image.
         closed += (claim.node_name for claim in newest_first)
     others = [name for name in dict.fromkeys(closed) if name and name != old.node_name]

@@ -65,6 +65,9 @@ def _is_late(workload: Progress, timeout: timedelta, now: datetime) -> bool:
     record = workload.record
     if record.since is None or not workload.outstanding:
         return False
+    # The kubelet retries a pull for ever, but the old node has the image, and can end the outage now.
+    if not workload.ready and any(each.sign.may_lack_the_image for each in workload.returnable):
+        return True
     # A workload that keeps getting new healthy Pods is not stuck, for example in its own rolling update.
     waited = now - max((record.since, *(each.since for each in workload.healthy)))
     awaited = workload.returnable or workload.unhealthy

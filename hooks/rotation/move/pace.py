@@ -12,6 +12,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from hooks.rotation.model.durations import NEVER
+from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.moves import MoveState, MovingWorkload, Stake
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.reader import Reader, budgets_of
@@ -182,6 +183,23 @@ def _candidates(reader: Reader, workload: Progress, hung: Sequence[Pod]) -> list
     # Otherwise a workload that cannot start new Pods would lose one more in each attempt.
     spare = _quarter_of(workload.size) - lacking
     return list(workload.to_move[:spare] if spare > 0 else hung)
+
+
+def dead_pods_to_evict(
+    reader: Reader,
+    move: MoveState,
+    workloads: Sequence[Progress],
+    old_node: str,
+    patience: timedelta,
+    now: datetime,
+) -> list[Pod]:
+    """Return the hung Pods that follow the scout off a broken node. Nothing awaits their replacements."""
+    # On a second bad image, they would only hide which node needs the repair.
+    if is_scouting(move, workloads) or is_successor_in_doubt(move, workloads):
+        return []
+    hung = hung_pods(reader.pods_on(old_node), patience, now)
+    budgets = budgets_of(reader, hung)
+    return [pod for pod in hung if not refusing_budgets(pod, budgets)][:_MAX_TURNS]
 
 
 def records_after(

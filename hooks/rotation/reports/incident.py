@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from hooks.rotation.context import View
-from hooks.rotation.health.drift import failed_claims, next_node_differs
+from hooks.rotation.health.drift import failed_claims, is_corrected
 from hooks.rotation.health.verdict import RECENT, judge
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.nodes import Claim
@@ -23,15 +23,14 @@ from hooks.rotation.state.halt import halt_of
 
 def current_halt(view: View) -> FailedRotations | None:
     """Return the NodePool's halt, or None if it has none or no valid policy."""
-    return None if view.governed is None else halt_of(view.pool, view.governed.policy)
+    policy = view.governance.policy
+    return None if policy is None else halt_of(view.pool, policy)
 
 
 def is_halt_urgent(view: View) -> bool:
     """Return whether the NodePool is halted, and its next node would be like the one that has failed."""
     halt = current_halt(view)
-    if halt is None:
-        return False
-    return not next_node_differs(view.obs.of_pool(halt.move.pool), halt.move, halt.faulty)
+    return halt is not None and not is_corrected(view.obs, halt)
 
 
 def faulty_claims(view: View) -> list[Claim]:

@@ -114,7 +114,20 @@ def _controller(pod: Pod) -> str:
 
 def workloads_on(reader: Reader, node: str) -> frozenset[str]:
     """Return hashes that identify the controllers and PodDisruptionBudgets of the named Node's Pods."""
-    pods = [pod for pod in reader.pods_on(node) if is_disrupted(pod)]
+    return _workloads_with(reader, reader.pods_on(node))
+
+
+def workloads_to_reserve(reader: Reader, pool: Pool, claim: Claim) -> frozenset[str]:
+    """Return the workloads that a rotation of the NodePool's NodeClaim disrupts."""
+    pods = reader.pods_on(claim.node_name)
+    # A dead Pod loses nothing. Its PDB can block one drain for hours, which must not delay other repairs.
+    if claim.name in pool.broken_nodes:
+        return _workloads_with(reader, (pod for pod in pods if pod.ready))
+    return _workloads_with(reader, pods)
+
+
+def _workloads_with(reader: Reader, on_node: Iterable[Pod]) -> frozenset[str]:
+    pods = [pod for pod in on_node if is_disrupted(pod)]
     # No label is common to Pods that repel each other, so the node also reserves the others' controllers.
     repelled = (other for pod in pods for other in repelled_pods(reader, pod))
     reserved = workloads_of(pods, budgets_of(reader, pods)) | workloads_of(repelled, ())
@@ -181,7 +194,9 @@ def reservations_of(
             # A rotation that an older version started has no recorded workloads, so read them from its
             # Node.
             claim = None if lane.workloads else reader.claim(lane.anchor)
-            workloads = lane.reserved if claim is None else workloads_on(reader, claim.node_name)
+            workloads = (
+                lane.reserved if claim is None else workloads_to_reserve(reader, pool, claim)
+            )
             reservations.append(WorkloadReservation(pool.name, lane, workloads))
         elif lane.last_workloads and (until := reserved_until(lane, policy, now)):
             reservations.append(WorkloadReservation(pool.name, lane, lane.last_workloads, until))

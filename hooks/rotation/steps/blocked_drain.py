@@ -28,10 +28,10 @@ from hooks.rotation.model.writes import UnprotectNode
 from hooks.rotation.reports.events import attempt_event
 from hooks.rotation.reports.stuck_drain import describe_blockers
 from hooks.rotation.selection.candidates import is_pressed_for_time
-from hooks.rotation.state.lanes import may_wait_from
+from hooks.rotation.state.lanes import MIN_TIME_IN_LANE, may_wait_from
 from hooks.rotation.state.node_marks import marked_for
 from hooks.rotation.state.records import to_annotation
-from hooks.rotation.state.workloads import workloads_on
+from hooks.rotation.state.workloads import workloads_to_reserve
 from hooks.rotation.successor.pod_requests import is_disrupted
 
 
@@ -44,6 +44,9 @@ def review_drain(rotation: Rotation, since: datetime) -> Upkeep:
         return Upkeep()
     drained_at = rotation.claim.drained_at
     earliest = may_wait_from(governed.policy, drained_at or since)
+    # The next node is broken too, and waits for no cooldown.
+    if rotation.pool.broken_nodes > {rotation.claim.name}:
+        earliest = (drained_at or since) + MIN_TIME_IN_LANE
     if now < earliest:
         return Upkeep(resync_after=delay_until_next_sync(now, earliest))
     # If the Pods cannot be read, the rotation stays as it is.
@@ -90,7 +93,7 @@ def _release_workloads(rotation: Rotation, policy: Policy, since: datetime) -> U
     recovered = _have_recovered(reader, lane.to_verify)
     # Karpenter evicts at once what it can, so a Pod that is not even Terminating by now is blocked.
     settled = recovered and not any(pod.deleting for pod in pods)
-    reserved = workloads_on(reader, claim.node_name) if recovered else lane.workloads
+    reserved = workloads_to_reserve(reader, rotation.pool, claim) if recovered else lane.workloads
     # Without a successor, only the recovery of the moved Pods shows that the capacity is back.
     overdue = (recovered or rotation.is_surge) and now - since >= policy.safety.recovery_timeout
     if reserved == lane.waiting or not (settled or overdue):

@@ -135,7 +135,23 @@ def move_pods(rotation: MovingRotation) -> Decision:
                 rotation.reader, turn, rotation.kept_pods, rotation.patience, now
             )
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
+        dead = _dead_pods_to_evict(rotation)
+        writes += evict(rotation, move, dead, len(dead))
     return keep_moving(rotation, move, writes)
+
+
+def _dead_pods_to_evict(rotation: MovingRotation) -> list[Pod]:
+    """Return Pods that the old node has broken. Their outage must not last for the whole move."""
+    if rotation.claim.name not in rotation.pool.broken_nodes:
+        return []
+    return pace.dead_pods_to_evict(
+        rotation.reader,
+        rotation.move,
+        rotation.workloads,
+        rotation.claim.node_name,
+        rotation.patience,
+        rotation.now,
+    )
 
 
 def _await_prometheus(rotation: MovingRotation, turns: Sequence[pace.Turn]) -> Decision:

@@ -14,7 +14,7 @@ from typing import Final
 from hooks import names
 from hooks.rotation.context import View
 from hooks.rotation.health.broken_nodes import BrokenNode, NodeExaminer
-from hooks.rotation.health.drift import drifted_early, next_node_differs
+from hooks.rotation.health.drift import is_corrected, is_outdated
 from hooks.rotation.health.verdict import RECENT
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Decision, Step, Upkeep
@@ -92,7 +92,8 @@ def _wanted(view: View, policy: Policy, selected: str, *, searches: bool) -> Rep
     broken = draining | {claim.name for claim in known}
     urgent: set[str] = set()
     waiting: set[str] = set()
-    examined = _to_examine(view, policy, halt, eligible) if searches else []
+    others = [claim for claim in eligible if claim.name not in pool.broken_nodes]
+    examined = _to_examine(view, policy, halt, known, others) if searches else []
     next_ones = {selected, *(lane.anchor for lane in pool.active_lanes)}
     examined += [claim for claim in known if claim.name in next_ones and claim not in examined]
     try:
@@ -138,29 +139,29 @@ def _eligible(view: View, policy: Policy, halt: FailedRotations | None) -> list[
     if policy.dry_run or not (policy.rotate_drifted or halt):
         return []
     # If a repair's own successor has failed, the change has repaired nothing.
-    if halt is not None and not next_node_differs(view.obs, halt.move):
+    if halt is not None and not is_corrected(view.obs, halt):
         return []
     claims = [claim for claim in view.obs.claims if claim.drifted and not claim.deleting]
     if halt is not None and not policy.rotate_drifted:
         claims = [claim for claim in claims if may_replace_during_halt(halt, claim)]
     if has_drift_loop(view.pool):
-        template = view.pool.template_hash
-        return [c for c in claims if not drifted_early(c) or c.revision.nodepool_hash != template]
+        return [claim for claim in claims if is_outdated(view.obs, claim)]
     return claims
 
 
 def _to_examine(
-    view: View, policy: Policy, halt: FailedRotations | None, claims: Sequence[Claim]
+    view: View,
+    policy: Policy,
+    halt: FailedRotations | None,
+    known: Sequence[Claim],
+    others: Sequence[Claim],
 ) -> list[Claim]:
-    """Return a bounded number of the nodes that are known to be broken, or that may be."""
-    known = [claim for claim in claims if claim.name in view.pool.broken_nodes]
+    """Return a bounded number of the nodes that are ``known`` to be broken, and of the suspect ``others``."""
     # A Pod that has failed before the change has had its time by then. Later, only a halt causes a look.
     span = add_clamped(view.now, -RECENT - policy.safety.recovery_timeout)
     suspects = []
     fresh = []
-    for claim in claims:
-        if claim.name in view.pool.broken_nodes:
-            continue
+    for claim in others:
         if halt is not None and may_replace_during_halt(halt, claim):
             suspects.append(claim)
         elif claim.drifted_at is not None and claim.drifted_at >= span:

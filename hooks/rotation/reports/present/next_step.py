@@ -13,7 +13,7 @@ from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.present import Action, Condition, NextStep, WorkloadState
 from hooks.rotation.model.records import FailedRotations, Workload
 from hooks.rotation.model.verdicts import Cause
-from hooks.rotation.move.repairs import rotation_of
+from hooks.rotation.move.fixes import rotation_of
 from hooks.rotation.reports.incident import is_refused
 from hooks.rotation.reports.present.revisions import Suspect, step_of_repair
 from hooks.rotation.reports.present.workloads import moves_in_progress

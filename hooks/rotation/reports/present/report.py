@@ -8,10 +8,10 @@ from hooks.rotation.context import View
 from hooks.rotation.model.present import NO_STEP, Present
 from hooks.rotation.model.records import Workload
 from hooks.rotation.reports.failed_workloads import MAX_READ_WORKLOADS
+from hooks.rotation.reports.incident import current_halt
 from hooks.rotation.reports.present.next_step import steps_after_failures
 from hooks.rotation.reports.present.stops import describe_failures, find_obstacles
 from hooks.rotation.reports.present.workloads import read_states
-from hooks.rotation.state.halt import halt_of
 
 
 def present_of(
@@ -21,8 +21,7 @@ def present_of(
 
     This reads up to ``most`` workloads. A failed read makes a workload unknown, and raises no error.
     """
-    policy = view.governance.policy
-    halt = None if policy is None else halt_of(view.pool, policy)
+    halt = current_halt(view)
     states = read_states(view, workloads, most)
     obstacles = find_obstacles(view)
     stops = (*describe_failures(view, halt), *(each.description for each in obstacles))

@@ -25,36 +25,36 @@ from hooks.rotation.move.progress import read_members
 from hooks.rotation.policy.unrotatable import could_surge
 
 
-def without_repairs(
+def without_fixed_workloads(
     reader: Reader,
     pool: Pool,
     claims: Sequence[Claim],
     safety: Safety,
     now: datetime,
-    only: Container[Workload | None] | None = None,
+    to_read: Container[Workload | None],
 ) -> Returns:
-    """Return the NodePool's returns that still have a failed workload, without the repaired workloads.
+    """Return the NodePool's returns that still have a failed workload, without the fixed workloads.
 
-    ``claims`` are the NodePool's NodeClaims. With ``only``, no other workload is read.
+    ``claims`` are the NodePool's NodeClaims. A workload that is not in ``to_read`` stays failed.
     """
     rotating = {lane.anchor for lane in pool.active_lanes}
     against = returns_against_the_revision(pool.returns)
     kept = []
     for entry in pool.returns.moves:
-        repaired = []
+        fixed = []
         # The Pods of a new attempt show nothing before that attempt has ended.
         for failure in () if entry.claim in rotating else entry.failures:
-            if only is not None and failure.workload not in only:
+            if failure.workload not in to_read:
                 continue
             with suppress(ReadError):
-                if _is_repaired(
+                if _is_fixed(
                     reader, entry, failure, claims, safety, now, blames_revision=entry in against
                 ):
-                    repaired.append(failure)
-        if not repaired:
+                    fixed.append(failure)
+        if not fixed:
             kept.append(entry)
-        elif failures := tuple(each for each in entry.failures if each not in repaired):
-            gone = {each.key for each in repaired} - {each.key for each in failures}
+        elif failures := tuple(each for each in entry.failures if each not in fixed):
+            gone = {each.key for each in fixed} - {each.key for each in failures}
             keys = tuple(key for key in entry.workloads if key not in gone)
             kept.append(replace(entry, failures=failures, workloads=keys))
     return Returns(tuple(kept))
@@ -87,7 +87,7 @@ def superseded(entry: Return) -> Return:
     return replace(entry, revision=None, revision_gone=None, superseded=not entry.is_own_fault)
 
 
-def _is_repaired(
+def _is_fixed(
     reader: Reader,
     entry: Return,
     failure: FailedWorkload,
@@ -97,7 +97,7 @@ def _is_repaired(
     *,
     blames_revision: bool,
 ) -> bool:
-    """Return whether the workload is gone, or has since started a Pod that shows a repair."""
+    """Return whether the workload is gone, or has since started a Pod that shows a fix."""
     # An older release has recorded only the workload's key.
     if failure.workload is None:
         return False
