@@ -34,6 +34,7 @@ from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.urgent import open_until
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.governance import Governance, GovernanceKind, resolve_governance
 from hooks.rotation.policy.schedule import deadline
@@ -181,7 +182,7 @@ def _pool_obstacles(fleet: Fleet, pool: Pool, now: datetime) -> Iterator[str]:
         return
     # The full description of a halt also names the workloads and the images.
     # With `--now`, the nodes' own outcomes show whether the halt blocks them.
-    if (halt := halt_of(pool, policy)) is not None and pool.requested_until(now) is None:
+    if (halt := halt_of(pool, policy)) is not None and open_until(pool.urgent, now) is None:
         yield describe_halt(pool.name, halt)
     pauses = (
         *policy_held_by(policy, now, suspended=fleet.suspended),

@@ -28,6 +28,7 @@ from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.observation import Observation
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from hooks.rotation.model.reasons import Reason
+from hooks.rotation.model.urgent import open_until
 from hooks.rotation.policy.due import is_requested
 from hooks.rotation.policy.feasibility import warnings_of_limits
 from hooks.rotation.policy.governance import NOT_GOVERNED, resolve_governance
@@ -108,7 +109,9 @@ def progress_of(
     left = outcomes_of(fleet, claims, lives, obs.now, Assumptions())
     is_stalled &= any(not each.blocker for each in left)
     newer = 0 if cutoff is None else len(obs.claims) - len(claims)
-    return RequestProgress(cutoff, left, started, newer, is_stalled, pool.requested_until(obs.now))
+    return RequestProgress(
+        cutoff, left, started, newer, is_stalled, open_until(pool.urgent, obs.now)
+    )
 
 
 def _lacks_claims(fleet: Fleet, pool: Pool) -> bool:

@@ -10,6 +10,7 @@ import copy
 import json
 import math
 from collections.abc import Callable
+from datetime import datetime
 from itertools import product
 
 import pytest
@@ -17,8 +18,11 @@ from structlog.testing import capture_logs
 
 from hooks import names
 from hooks.prometheus import Prometheus
+from hooks.rotation.model.durations import HALF_A_DAY
 from hooks.rotation.model.holds import QueryResult
+from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.move_context import MovingRotation
+from hooks.rotation.state.records import to_annotation
 from hooks.rotation.steps import way_back
 from tests.rotation.test_crash_points import EVERY
 from tests.support.happenings import abort, delete_policy, freeze, thaw, unabort
@@ -196,7 +200,14 @@ def _safety(request: Json) -> Json:
     return safety
 
 
+def _invent_a_repair(request: Json) -> None:
+    since = datetime.fromisoformat(_claim_notes(request)[names.STARTED_AT])
+    old = frozenset({"old"})
+    _pool_notes(request)[names.REPAIR] = to_annotation(Repairs(since, since + HALF_A_DAY, old, old))
+
+
 FORGERIES: dict[str, Callable[[Json], object]] = {
+    "a repair": _invent_a_repair,
     "an abort": lambda request: _pool_notes(request).update({names.ABORT: "old"}),
     "no freeze": lambda request: _pool_notes(request).pop(names.FREEZE, None),
     "no decision": lambda request: _pool_notes(request).pop(names.ACTIVE_ROTATION_STATE, None),

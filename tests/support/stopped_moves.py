@@ -53,7 +53,8 @@ class _FailingPulls(MoveSurroundings):
         for pod in self._apps():
             is_stuck = "nodeName" in pod["spec"] and not is_ready(pod)
             if is_stuck and "containerStatuses" not in pod["status"]:
-                fail_to_pull(pod)
+                # After a fault of the registry, an only Pod would be back before any stop.
+                fail_to_pull(pod, "no space left" if app_of(pod) == "mail" else "i/o timeout")
                 self.cluster.touch(pod)
                 return True
         return False

@@ -40,9 +40,9 @@ def set_ready(pod: Json, since: str | None) -> None:
     pod["status"]["conditions"] = [{"type": "Ready", **status}]
 
 
-def fail_to_pull(pod: Json) -> None:
-    """Make the Pod report that the registry does not answer."""
-    waiting = {"reason": "ImagePullBackOff", "message": "i/o timeout"}
+def fail_to_pull(pod: Json, message: str = "i/o timeout") -> None:
+    """Make the Pod report a failed pull. By default, the registry does not answer."""
+    waiting = {"reason": "ImagePullBackOff", "message": message}
     name = pod["spec"]["containers"][0]["name"]
     pod["status"]["containerStatuses"] = [{"name": name, "state": {"waiting": waiting}}]
 

@@ -180,11 +180,6 @@ class Pool:
         """Return whether the named NodeClaim's rotation needs no maintenance window now."""
         return self.request_for(claim, now) is not None
 
-    def requested_until(self, now: datetime) -> datetime | None:
-        """Return when the request of ``rotate --now`` ends, or None if none is open."""
-        request = self.urgent
-        return request.until if request is not None and request.is_open(now) else None
-
     def is_frozen(self, now: datetime) -> bool:
         """Return whether the ``freeze`` annotation pauses rotations at ``now``."""
         if self.freeze is None:

@@ -39,3 +39,8 @@ class Repairs(UrgentRequest):
 
     broken: frozenset[str]
     """The Drifted NodeClaims whose Pods their image or template has broken. They go first in any window."""
+
+
+def open_until(request: UrgentRequest | None, now: datetime) -> datetime | None:
+    """Return when the request ends, or None if it is not open."""
+    return request.until if request is not None and request.is_open(now) else None

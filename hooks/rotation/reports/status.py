@@ -16,6 +16,7 @@ from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.model.urgent import open_until
 from hooks.rotation.policy.due import has_drift_loop, next_schedule_boundary
 from hooks.rotation.policy.findings import findings
 from hooks.rotation.policy.schedule import compute_schedule
@@ -186,7 +187,7 @@ def _pool_status(
         rotations=rotations if len(rotations) > 1 else (),
         verifying=len(pending_verifications(pool)),
         returned_nodes=len(pool.returns.latest_of_each_node),
-        rotate_now_until=pool.requested_until(now),
+        rotate_now_until=open_until(pool.urgent, now),
         canary=canary[:_MAX_NAME_LENGTH] if canary else None,
         last_rotation_at=max(
             (end for end in rotation_ends if isinstance(end, datetime)), default=None

@@ -17,7 +17,6 @@ from tests.rotation.move.nights import (
     MOVE_FIRST,
     NEW_IMAGE,
     OPENS,
-    ZERO,
     at,
     at_the_end,
     change_policy,
@@ -28,11 +27,12 @@ from tests.rotation.move.nights import (
     remaining_old_nodes,
     seconds_down,
     service,
+    unable_to_restart,
     with_features,
 )
 from tests.twin import catalogue
 from tests.twin import passing_faults as faults
-from tests.twin.apps import REGISTRY, SMALL, App
+from tests.twin.apps import REGISTRY, App
 from tests.twin.clusters import DAY, HOUR, MINUTE, Arrival, Cluster
 from tests.twin.measures import FORCED, measure
 from tests.twin.playing import TwinStage
@@ -255,14 +255,10 @@ def has_open_page(run: Timeline) -> bool:
 
 
 def test_a_workload_that_stays_down_pages_although_three_others_have_failed_before_it() -> None:
-    def create(it: App) -> None:
-        template = it.template(SMALL)
-        template["spec"]["containers"][0]["imagePullPolicy"] = "Always"
-        it.deploy(1, template, "StatefulSet")
-
     others = [service(name, cpu="100m") for name in "abc"]
-    faulty = map(without_image, ("a", "b", "c", "db"))
-    run = night(service("web", 2), *others, Arrival("db", create, ZERO), *faulty)
+    faulty = (*map(without_image, "abc"), unable_to_restart("db"))
+    database = service("db", kind="StatefulSet")
+    run = night(service("web", 2), *others, database, *faulty, until=3 * HOUR)
     assert run.moves[0].failed == {"a", "b", "c", "db"}
     assert has_open_page(run)
 

@@ -11,7 +11,7 @@ import pytest
 
 from hooks import names
 from simulator.cluster.controllers.images import MISSING_IMAGES
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER, REJECTED_IMAGES
 from simulator.cluster.controllers.podstatus import oom_killed, restarted, unready
 from simulator.cluster.objects import annotations_of, labels_of, name_of, namespace_of
 from tests.rotation.move.nights import (
@@ -178,9 +178,14 @@ def test_a_node_that_is_closed_for_a_job_waits_for_its_move_when_the_job_has_end
 
 
 @every_stop
-@pytest.mark.parametrize("fault", [REGISTRY_DOWN, BAD_IMAGE], ids=["registry", "image"])
-def test_a_stop_keeps_the_way_back(stop: Callable[[App], None], fault: Arrival) -> None:
-    run = night(DATABASE, fault, at(HOUR + 4 * MINUTE, stop), like=CONSOLIDATING)
+@pytest.mark.parametrize(
+    ("fault", "replicas"), [(REGISTRY_DOWN, 2), (BAD_IMAGE, 1)], ids=["registry", "image"]
+)
+def test_a_stop_keeps_the_way_back(
+    stop: Callable[[App], None], fault: Arrival, replicas: int
+) -> None:
+    database = service("db", replicas, kind="StatefulSet")
+    run = night(database, fault, at(HOUR + 4 * MINUTE, stop), like=CONSOLIDATING)
     assert hosts(run, "db") == old_nodes(run)
     assert seconds_down(run) < ABOUT_THE_TIMEOUT
     assert not any(
@@ -190,7 +195,8 @@ def test_a_stop_keeps_the_way_back(stop: Callable[[App], None], fault: Arrival) 
 
 
 def test_an_abort_sends_a_failing_pod_back_at_once() -> None:
-    run = night(DATABASE, REGISTRY_DOWN, at(HOUR + 4 * MINUTE, abort), like=CONSOLIDATING)
+    rejected = on_new_nodes(REJECTED_IMAGES, image_of("db"))
+    run = night(DATABASE, rejected, at(HOUR + 4 * MINUTE, abort), like=CONSOLIDATING)
     assert 0 < seconds_down(run) < 4 * 60
 
 
