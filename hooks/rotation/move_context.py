@@ -121,6 +121,11 @@ class MovingRotation(GovernedRotation):
         return [] if isinstance(self._reading, ReadError) else self._reading
 
     @property
+    def is_repair(self) -> bool:
+        """Whether the old node is broken, so that some of its Pods are dead."""
+        return self.claim.name in self.pool.broken_nodes
+
+    @property
     def has_failed(self) -> bool:
         """Whether a replacement Pod has been late, so that the move goes back."""
         return any(each.record.failed_at is not None for each in self.workloads)

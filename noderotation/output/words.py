@@ -457,7 +457,7 @@ def _describe_successor(flight: ActiveRotation) -> str:
             "starts."
         )
     elif flight.lane.has_released_all:
-        successor += " The workloads have left the old node, so other nodes are rotated."
+        successor += " No working Pod is left on the old node, so other nodes are rotated."
     elif flight.lane.is_waiting:
         successor += " The drain only waits for its remaining Pods, so unrelated nodes are rotated."
     return successor

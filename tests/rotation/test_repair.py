@@ -50,6 +50,7 @@ POLICY = replace(PLAIN, repairs_outside_windows=True)
 NONE, ONLY_NEW = frozenset[str](), frozenset({"new"})
 URGENT = Repairs(NOW, NOW + HALF_A_DAY, ONLY_NEW, ONLY_NEW)
 WAITING = replace(URGENT, claims=NONE)
+OVER = replace(WAITING, broken=NONE)
 DEAD = (stopped("db-0"),)
 MIXED = (*DEAD, pod("web-0", "new"))
 IDLE = Decision(Step.IDLE, Reason.OUTSIDE_WINDOW)
@@ -106,12 +107,23 @@ def test_the_policy_decides_whether_a_broken_node_needs_a_window(
     assert written(view_of(pods, policy=policy)) == expected
 
 
-def test_the_record_ends_with_the_failure_the_drift_or_the_policy() -> None:
+def test_a_node_leaves_the_record_with_its_failure_or_its_drift() -> None:
     pool = with_repair(URGENT)
     assert repair_changes(view_of(pool=pool)) == {}
-    assert written(view_of((pod("db-0", "new"),), pool)) is None
-    assert written(view_of(pool=pool, claims=(replace(NEW, drifted=False),))) is None
-    assert written(view_of(pool=pool, policy=None)) is None
+    assert written(view_of((pod("db-0", "new"),), pool)) == OVER
+    assert written(view_of(pool=pool, claims=(replace(NEW, drifted=False),))) == OVER
+
+
+def test_the_record_ends_with_its_time_or_the_policy() -> None:
+    expired = replace(OVER, since=NOW - HALF_A_DAY, until=NOW)
+    assert written(view_of((), with_repair(expired))) is None
+    assert written(view_of(pool=with_repair(URGENT), policy=None)) is None
+
+
+def test_an_open_request_looks_at_nodes_that_drifted_long_ago() -> None:
+    late = replace(NEW, drifted_at=NOW - 5 * HOUR)
+    assert written(view_of(claims=(late,))) is None
+    assert written(view_of(pool=with_repair(OVER), claims=(late,))) == URGENT
 
 
 def test_the_record_outlasts_a_failed_read_and_an_invalid_policy() -> None:
@@ -121,11 +133,17 @@ def test_the_record_outlasts_a_failed_read_and_an_invalid_policy() -> None:
 
 
 @pytest.mark.parametrize(
-    "forged",
-    [Malformed("{"), replace(URGENT, until=NOW + 100 * HOUR), replace(URGENT, broken=NONE)],
+    ("forged", "expected"),
+    [
+        (Malformed("{"), None),
+        (replace(URGENT, until=NOW + 100 * HOUR), None),
+        (replace(URGENT, broken=NONE), OVER),
+    ],
 )
-def test_a_damaged_or_invented_record_is_replaced(forged: Repairs | Malformed) -> None:
-    assert written(view_of((pod("db-0", "new"),), with_repair(forged))) is None
+def test_a_damaged_or_invented_record_is_replaced(
+    forged: Repairs | Malformed, expected: Repairs | None
+) -> None:
+    assert written(view_of((pod("db-0", "new"),), with_repair(forged))) == expected
 
 
 def test_an_expired_request_is_renewed_only_for_a_node_that_still_qualifies() -> None:
@@ -139,10 +157,9 @@ def test_a_return_during_the_request_waits_for_its_end_even_if_the_pods_flap() -
     returns = Returns((Return("new", "new", NOW),))
     pool = replace(with_repair(URGENT), returns=returns)
     assert Timetable(POLICY, pool, NOW).next_attempt(NEW).until == URGENT.until
-    empty = replace(WAITING, broken=NONE)
-    assert written(view_of((), pool)) == empty
-    assert repair_changes(view_of((), replace(pool, repair=empty))) == {}
-    assert review_repairs(view_of((), replace(pool, repair=empty)), IDLE).events == ()
+    assert written(view_of((), pool)) == OVER
+    assert repair_changes(view_of((), replace(pool, repair=OVER))) == {}
+    assert review_repairs(view_of((), replace(pool, repair=OVER)), IDLE).events == ()
 
 
 def test_nothing_is_read_long_after_the_drift_or_twice_in_a_minute() -> None:
@@ -169,20 +186,26 @@ def test_a_large_nodepool_is_examined_a_share_at_a_time() -> None:
 HALT = FailedRotations(1, NOW, VerificationRecord("gone", NEW.created, (DB,), GOOD, BAD, "new"))
 
 
+def test_a_faulty_node_that_is_current_shows_that_nothing_is_corrected() -> None:
+    current = replace(NEW, name="current", node_name="current", drifted=False)
+    halted = replace(POOL, failures=replace(HALT, faulty=("new", "current")))
+    assert written(view_of(pool=halted, claims=(NEW, current))) is None
+
+
 def test_a_halt_allows_repairs_until_one_of_them_fails() -> None:
     halted = replace(POOL, failures=HALT)
     assert written(view_of(pool=halted, policy=replace(PLAIN, rotate_drifted=False))) == URGENT
     latest = replace(OLD, name="latest", node_name="latest", drifted=False)
     failed = replace(HALT, move=replace(HALT.move, successor="latest", new=GOOD, old=BAD))
     pool = replace(POOL, failures=failed, repair=URGENT)
-    assert written(view_of(pool=pool, claims=(NEW, latest))) is None
+    assert written(view_of(pool=pool, claims=(NEW, latest))) == OVER
 
 
 def test_a_drift_loop_stops_the_repair_of_nodes_that_were_born_drifted() -> None:
     young = replace(NEW, created=NOW - 25 * MINUTE)
     looping = replace(with_repair(URGENT), drift_probe=DriftProbe("gone", NOW, looping="new"))
     assert written(view_of(pool=looping)) == URGENT
-    assert written(view_of(pool=looping, claims=(young,))) is None
+    assert written(view_of(pool=looping, claims=(young,))) == OVER
 
 
 def test_only_the_broken_node_ignores_the_window_the_halt_and_the_cooldown() -> None:

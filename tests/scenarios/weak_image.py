@@ -96,7 +96,10 @@ def pin_and_repair(stage: Stage) -> None:
     for count in range(1, _REPLICAS + 1):
         stage.wait_until("a node is repaired", partial(_are_gone, world, weak, count))
     stage.wait_until("the repair is over", partial(has_replaced, weak))
-    stage.wait_until("its record is gone", lambda: names.REPAIR not in annotations_of(world.pool()))
+    stage.wait_until(
+        "its record names no node",
+        lambda: '"broken":[]' in annotations_of(world.pool())[names.REPAIR],
+    )
     stage.wait_until(
         "all Pods are Ready", lambda: sum(map(is_ready, world.pods())) == 3 * _REPLICAS
     )

@@ -6,6 +6,7 @@ short times, because a NodePool that verifies a rotation is synced every few sec
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -176,7 +177,7 @@ def is_verified(stage: Stage) -> bool:
 
 def has_no_repair(stage: Stage) -> bool:
     """Return whether the NodePool names no broken node."""
-    return names.REPAIR not in stage.notes()
+    return not json.loads(stage.notes().get(names.REPAIR, "{}")).get("broken")
 
 
 def pods_start(*, wanted: bool) -> Callable[[Run], None]:

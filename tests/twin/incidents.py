@@ -112,7 +112,7 @@ def weak_image(app: App, repair: timedelta = 15 * MINUTE) -> None:
         app.after(app.until(9 * HOUR), meet_the_load)
 
     def meet_the_load() -> None:
-        if weak := _machines_with_image(app, app.name):
+        if weak := machines_with_image(app, app.name):
             pin = partial(_set_image, app, old_image)
             _break_new_nodes(
                 app, READY_AFTER, "never", repair, pin, also=weak, good_image=old_image
@@ -137,14 +137,14 @@ def weekend_image(app: App, victims: str = "all", repair: timedelta = 15 * MINUT
 
     def meet_the_load() -> None:
         # Nodes that get the image later have no days without load, so their fault is not dormant.
-        weak = _machines_with_image(app, app.name)
+        weak = machines_with_image(app, app.name)
         for node in app.api.find("Node"):
             if node["spec"]["providerID"] in weak:
                 app.annotate(node, DORMANT, stamp(app.now()))
         fail()
 
     def fail() -> None:
-        weak = _machines_with_image(app, app.name)
+        weak = machines_with_image(app, app.name)
         if not weak:
             app.after(DAY, fail)
             return
@@ -165,7 +165,7 @@ def failing_replica(app: App) -> None:
     """
 
     def fail() -> None:
-        machines = _machines_with_image(app, app.name)
+        machines = machines_with_image(app, app.name)
         nodes = {name_of(e) for e in app.api.find("Node") if e["spec"]["providerID"] in machines}
         replica = next((pod for pod in app.pods() if node_of(pod) in nodes), None)
         if replica is None:
@@ -182,7 +182,7 @@ def failing_replica(app: App) -> None:
     app.after(6 * HOUR, release)
 
 
-def _machines_with_image(app: App, image: str) -> set[str]:
+def machines_with_image(app: App, image: str) -> set[str]:
     """Return the provider IDs of the nodes that have this image."""
     states = (claim.get("status", {}) for claim in app.api.find("NodeClaim"))
     return {each["providerID"] for each in states if each.get("imageID") == image}

@@ -9,16 +9,18 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
+from typing import Any
 
 import pytest
 
 from hooks.names import FREEZE, ROTATION_STARTED
-from simulator.cluster.controllers.kubelets import OOM_AFTER, READY_AFTER
+from simulator.cluster.controllers.images import UNREACHABLE_REGISTRIES
+from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.controllers.podstatus import oom_killed, unready
 from simulator.cluster.objects import Obj, annotations_of, name_of, namespace_of
 from tests.scenarios.policies import stamp
 from tests.twin import catalogue, incidents, ordinary
-from tests.twin.apps import LARGE, SMALL, App, annotated
+from tests.twin.apps import LARGE, REGISTRY, SMALL, App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, Arrival, Cluster, Setup
 from tests.twin.measures import outages
 from tests.twin.playing import play
@@ -33,25 +35,39 @@ PINNED = LOAD + 30 * MINUTE
 NO_OPT_IN = {"soak": "20h"}
 
 
+def nodes_with_image(it: App, image: str) -> set[str]:
+    states = (claim.get("status", {}) for claim in it.api.find("NodeClaim"))
+    return {each.get("nodeName", "") for each in states if each.get("imageID") == image} - {""}
+
+
 def fail_under_load(it: App, apps: Collection[str] = (), *, crashes: bool = False) -> None:
-    """From now on, the Pods of ``apps``, or all, fail on the weak image."""
+    """From now on, the Pods of ``apps``, or all, hang or keep crashing on the weak image."""
+
+    def is_hit(pod: Obj) -> bool:
+        if not is_service(pod) or (apps and namespace_of(pod) not in apps):
+            return False
+        return node_of(pod) in nodes_with_image(it, "weak")
 
     def is_next(pod: Obj) -> bool:
-        if not is_service(pod) or not node_of(pod) or (apps and namespace_of(pod) not in apps):
-            return False
-        if {OOM_AFTER, READY_AFTER} & annotations_of(pod).keys():
-            return False
-        states = (claim.get("status", {}) for claim in it.api.find("NodeClaim"))
-        return any((e.get("nodeName"), e.get("imageID")) == (node_of(pod), "weak") for e in states)
+        return is_hit(pod) and READY_AFTER not in annotations_of(pod)
 
-    def fail() -> None:
+    def hang_all() -> None:
         for pod in filter(is_next, it.api.find("Pod")):
-            it.annotate(pod, *((OOM_AFTER, "2m") if crashes else (READY_AFTER, "never")))
+            it.annotate(pod, READY_AFTER, "never")
             if is_serving(pod):
-                it.change_status(pod, oom_killed if crashes else unready)
-        it.when(is_next, timedelta(0), fail)
+                it.change_status(pod, unready)
+        it.when(is_next, timedelta(0), hang_all)
 
-    fail()
+    if crashes:
+        keep_crashing(it, is_hit, MINUTE)
+    else:
+        hang_all()
+
+
+def keep_crashing(it: App, is_hit: Callable[[Obj], bool], every: timedelta) -> None:
+    for pod in filter(is_hit, filter(is_serving, it.api.find("Pod"))):
+        it.change_status(pod, oom_killed)
+    it.after(every, partial(keep_crashing, it, is_hit, every))
 
 
 def set_image(it: App, image: str = "first") -> None:
@@ -63,13 +79,15 @@ def weekend(
     fails: Collection[str] = (),
     crashes: bool = False,
     load: timedelta = LOAD,
+    pin: timedelta = 30 * MINUTE,
+    image: str = "first",
     lasts: timedelta = 5 * HOUR,
     **features: object,
 ) -> Cluster:
     incident = (
         WEAK_IMAGE,
         app(fail_under_load, load, apps=fails, crashes=crashes),
-        app(set_image, load + 30 * MINUTE),
+        app(set_image, load + pin, image=image),
     )
     return recommended(*workloads, *incident, until=load + lasts, **features)
 
@@ -82,7 +100,7 @@ def each_of(count: int, situation: Callable[..., None], **values: object) -> lis
 
 def last_outages(run: Timeline) -> dict[str, timedelta]:
     """Return how long each workload was down in the hours after the load began."""
-    recent = MONDAY + run.cluster.duration - 6 * HOUR
+    recent = MONDAY + min(e.after for e in run.cluster.arrivals if e.name == "fail-under-load")
     down: dict[str, timedelta] = {}
     for name, (start, end) in outages(run):
         if start >= recent:
@@ -109,10 +127,39 @@ def endless_jobs(it: App) -> None:
     it.create("batch/v1", "Job", {"parallelism": 6, "completions": 6, "template": it.task(9 * DAY)})
 
 
+def delete_dead_pods(it: App) -> None:
+    for pod in filter(is_service, it.api.find("Pod")):
+        if not is_serving(pod):
+            it.api.delete("Pod", name_of(pod), namespace_of(pod))
+
+
+def spoil_image(it: App, image: str) -> None:
+    """No Pod becomes Ready on the nodes that get this image."""
+
+    def spoil(node: Obj) -> None:
+        if node["spec"]["providerID"] in incidents.machines_with_image(it, image):
+            it.annotate(node, READY_AFTER, "never")
+
+    it.watch("Node", "ADDED", spoil)
+
+
+def fail_registry(it: App) -> None:
+    it.after(2 * MINUTE, it.mark_nodes(UNREACHABLE_REGISTRIES, REGISTRY))
+
+
 WEBS = each_of(3, catalogue.web, pdb=False)
 SINGLES = each_of(8, catalogue.single)
 MIXED = [*each_of(3, catalogue.single), *each_of(6, catalogue.single, cpu=SMALL)]
 TWO_SMALL = {MIXED[3].name, MIXED[8].name}
+THREE = SINGLES[:3]
+VICTIM = Arrival("victim", partial(catalogue.single, cpu=SMALL), 14 * HOUR + 9 * MINUTE)
+DATABASE = Arrival("db", partial(catalogue.single, cpu=SMALL, kind="StatefulSet"))
+WORSE_IMAGE = (app(spoil_image, image="worse"), app(set_image, PINNED + HOUR))
+
+
+def beside(*neighbours: Arrival, **values: Any) -> Cluster:
+    """Return a cluster in which the image breaks only one small app."""
+    return weekend(*neighbours, VICTIM, fails={VICTIM.name}, **values)
 
 
 @pytest.mark.parametrize(
@@ -132,6 +179,27 @@ TWO_SMALL = {MIXED[3].name, MIXED[8].name}
         pytest.param(
             weekend(*SINGLES[:3], load=DAY + 9 * HOUR, crashes=True), id="crashes in the soak"
         ),
+        pytest.param(weekend(*THREE, pin=20 * HOUR, lasts=23 * HOUR), id="a late pin"),
+        pytest.param(
+            weekend(*THREE, app(delete_dead_pods, LOAD + 10 * MINUTE)),
+            id="Pods deleted before the pin",
+        ),
+        pytest.param(
+            weekend(*THREE, app(delete_dead_pods, PINNED + MINUTE)), id="Pods deleted after the pin"
+        ),
+        pytest.param(
+            beside(*THREE, app(fail_under_load, PINNED + 5 * MINUTE)),
+            id="more apps fail after the pin",
+        ),
+        pytest.param(weekend(*THREE, *WORSE_IMAGE, image="worse"), id="a second bad image"),
+        pytest.param(
+            beside(*SINGLES[:1], *WORSE_IMAGE, image="worse"),
+            id="a second bad image and a neighbour",
+        ),
+        pytest.param(beside(*THREE), id="other bad nodes have room"),
+        pytest.param(beside(*THREE, strategy="Recreate"), id="the Pod lands on another bad node"),
+        pytest.param(beside(DATABASE, app(fail_registry, PINNED)), id="the neighbour goes back"),
+        pytest.param(beside(app(ordinary.locking, LOAD - 2 * HOUR)), id="the neighbour has a lock"),
     ],
 )
 def test_the_pin_ends_the_outage_within_an_hour_of_stock_karpenter(cluster: Cluster) -> None:
@@ -229,7 +297,8 @@ def hang(it: App, after: timedelta) -> None:
 
 
 def crash_loop(it: App, kind: str) -> None:
-    it.deploy(1, it.template(LARGE, {OOM_AFTER: "20m"}), kind)
+    it.deploy(1, it.template(LARGE), kind)
+    keep_crashing(it, lambda pod: namespace_of(pod) == it.name, 20 * MINUTE)
 
 
 def never_ready(it: App, kind: str) -> None:
@@ -264,7 +333,7 @@ def bad_release(it: App) -> None:
         pytest.param(partial(never_ready, kind="StatefulSet"), 2, id="a StatefulSet, never Ready"),
         pytest.param(partial(crash_loop, kind="Deployment"), 2, id="always crashing"),
         pytest.param(partial(ordinary.daily_crash, hour=15), 2, id="a daily crash"),
-        pytest.param(long_daily_crash, 1, id="a long daily crash"),
+        pytest.param(long_daily_crash, 2, id="a long daily crash"),
         pytest.param(bad_release, 2, id="a bad release"),
         pytest.param(partial(hang, after=2 * DAY + 12 * HOUR), 2, id="down since yesterday"),
         pytest.param(partial(hang, after=NEXT_IMAGE + MINUTE), 2, id="down after the image"),

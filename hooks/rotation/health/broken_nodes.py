@@ -48,6 +48,8 @@ class _Failure:
     claim: Claim
     workload: Workload
     verdict: Verdict
+    began: datetime
+    """When the Pod began to fail, or the workload if that was earlier."""
 
 
 class NodeExaminer:
@@ -67,15 +69,16 @@ class NodeExaminer:
     def broken_nodes(self, claims: Sequence[Claim], known: frozenset[str]) -> list[BrokenNode]:
         """Return the broken ones of the Drifted ``claims``. ``known`` names those that were found earlier."""
         failures = [each for claim in claims for each in self._failures_on(claim)]
-        stopped = {each.workload.identity for each in failures if self._has_stopped_working(each)}
+        stopped = [each for each in failures if self._has_worked_before(each)]
+        is_total = bool(failures) and not any(map(self._runs_something, claims))
         found = []
         for claim in claims:
             own = [each for each in failures if each.claim is claim]
             # The evidence can go with the first nodes that are repaired.
             if claim.name not in known:
-                own = [each for each in own if self._counts(each, several=len(stopped) > 1)]
+                own = [each for each in own if self._counts(each, stopped, is_total=is_total)]
             if workloads := {*(each.workload for each in own), *self._halted_workloads(claim)}:
-                runs_nothing = not any(each.is_healthy for each in self._verdicts_on(claim))
+                runs_nothing = not self._runs_something(claim)
                 keeps_down = any(map(self._is_down, sorted(workloads, key=lambda e: e.identity)))
                 found.append(BrokenNode(claim, runs_nothing, keeps_down))
         return found
@@ -83,6 +86,9 @@ class NodeExaminer:
     def _verdicts_on(self, claim: Claim) -> list[Verdict]:
         pods = (pod for pod in self._reader.pods_on(claim.node_name) if is_disrupted(pod))
         return [judge(pod, self._now, self._terms) for pod in pods if not pod.deleting]
+
+    def _runs_something(self, claim: Claim) -> bool:
+        return any(each.is_healthy for each in self._verdicts_on(claim))
 
     def _failures_on(self, claim: Claim) -> Iterator[_Failure]:
         for verdict in self._verdicts_on(claim):
@@ -94,7 +100,11 @@ class NodeExaminer:
             if not _is_in_crash_loop(verdict.pod):
                 deadline = max(deadline, (verdict.pod.last_change or ALWAYS) + self._terms.timeout)
             if verdict.is_failing and deadline <= self._now:
-                yield _Failure(claim, workload, verdict)
+                began = self._began(verdict.pod)
+                # A workload that was broken before its Pod moved has a new Pod, but an old shortage.
+                if (short := short_since(self._reader, workload)) > ALWAYS:
+                    began = min(began, short)
+                yield _Failure(claim, workload, verdict, began)
 
     def _is_down(self, workload: Workload) -> bool:
         health = read_health(self._reader, workload)
@@ -102,19 +112,51 @@ class NodeExaminer:
 
     # --- The evidence. ---
 
-    def _counts(self, failure: _Failure, *, several: bool) -> bool:
-        """Return whether the node is to blame. ``several`` is whether two workloads have stopped working."""
+    def _counts(self, failure: _Failure, stopped: Sequence[_Failure], *, is_total: bool) -> bool:
+        """Return whether the node is to blame.
+
+        ``stopped`` are the failures of workloads that have worked before the change. ``is_total`` is whether
+        no Pod works on any of the examined nodes.
+        """
         claim = failure.claim
         if self._is_blamed(claim) or self._has_caused_a_return(failure):
             return True
-        if not self._has_led_to_the_change(failure) or self._fails_on_another_image(failure):
+        if self._may_be_its_usual_crash(failure):
             return False
+        if self._belongs_to_the_repair(failure):
+            return True
+        # The change is no answer to a failure that has begun later, or that another image has too.
+        if failure.began > self._drifted_at(claim) or self._fails_on_another_image(failure):
+            return False
+        has_stopped = failure in stopped
+        has_company = has_stopped and any(_fail_together(failure, each) for each in stopped)
+        # Most apps that have been down for so long are down for their own reasons.
+        if failure.began < self._drifted_at(claim) - HALF_A_DAY:
+            return (has_stopped and self._is_rolled_back(claim)) or (has_company and is_total)
+        return has_company or self._points_to_the_node(failure)
+
+    def _points_to_the_node(self, failure: _Failure) -> bool:
+        """Return whether a recent failure needs no second workload to blame its node."""
+        claim = failure.claim
         if self._is_rolled_back(claim) or self._obs.pool.watch.has_failed_on(claim.node_name):
             return True
         if self._works_on_another_image(failure):
             return True
-        # An app that crashes now and then may just be having its crash.
-        return self._has_stopped_working(failure) and (several or not self._has_crashed(failure))
+        # One app can begin to crash for many reasons.
+        return self._has_stopped_working(failure) and not self._has_crashed(failure)
+
+    def _belongs_to_the_repair(self, failure: _Failure) -> bool:
+        """Return whether the failure is a part of the incident for which the NodePool has an open request.
+
+        A dead Pod's replacement can land on another bad node, and the first change may be no cure.
+        """
+        repairs = self._obs.pool.repairs
+        if repairs is None or not repairs.is_open(self._now):
+            return False
+        if failure.began < repairs.since - HALF_A_DAY or self._is_in_a_release(failure):
+            return False
+        siblings = self._siblings_on_other_images(failure)
+        return not any(e.is_failing and not self._claims[e.pod.node_name].drifted for e in siblings)
 
     def _halted_workloads(self, claim: Claim) -> Iterator[Workload]:
         """Yield the workloads of the halt that have a moved Pod on this new node, and still lack it."""
@@ -148,20 +190,10 @@ class NodeExaminer:
                 return True
         return False
 
-    def _has_led_to_the_change(self, failure: _Failure) -> bool:
-        """Return whether the workload began to fail shortly before the node became Drifted.
+    def _drifted_at(self, claim: Claim) -> datetime:
+        return claim.drifted_at or self._now
 
-        Otherwise the change is no answer to the failure: the app was always broken, or has broken since.
-        """
-        drifted = failure.claim.drifted_at or self._now
-        began = self._began(failure)
-        # A workload that was broken before its Pod moved has a new Pod, but an old shortage.
-        if (short := short_since(self._reader, failure.workload)) > ALWAYS:
-            began = min(began, short)
-        return drifted - HALF_A_DAY <= began <= drifted
-
-    def _began(self, failure: _Failure) -> datetime:
-        pod = failure.verdict.pod
+    def _began(self, pod: Pod) -> datetime:
         changed = pod.last_change or ALWAYS
         if pod.last_crash is None or not _is_in_crash_loop(pod):
             return changed
@@ -171,15 +203,41 @@ class NodeExaminer:
         restarts = min(pod.last_crash.restarts, (self._now - created) // cycle)
         return min(changed, self._now - restarts * cycle)
 
+    def _has_worked_before(self, failure: _Failure) -> bool:
+        """Return whether the workload's version has worked, and has stopped before the change."""
+        pod = failure.verdict.pod
+        if failure.began > self._drifted_at(failure.claim):
+            return False
+        if self._may_be_its_usual_crash(failure):
+            return False
+        if self._has_stopped_working(failure):
+            return True
+        # Whoever is on call deletes a dead Pod first. Its replacement has never worked.
+        if pod.last_crash is not None or failure.workload.kind != "Deployment":
+            return False
+        return not self._is_in_a_release(failure) and self._is_down(failure.workload)
+
+    def _is_in_a_release(self, failure: _Failure) -> bool:
+        """Return whether the workload is a Deployment whose current version has yet to work."""
+        if failure.workload.kind != "Deployment":
+            return False
+        deployment = self._reader.controller(*failure.workload.identity)
+        # The graceful drain's restart releases nothing new.
+        return deployment is None or not (deployment.has_rolled_out or deployment.replaced_pod)
+
     def _has_stopped_working(self, failure: _Failure) -> bool:
         """Return whether the Pod has worked on this node for longer than it has failed."""
         created = failure.verdict.pod.created
-        if not isinstance(created, datetime) or not self._has_led_to_the_change(failure):
+        if not isinstance(created, datetime):
             return False
-        began = self._began(failure)
+        began = self._began(failure.verdict.pod)
         if failure.verdict.sign is Sign.RELAPSED:
             return True
         return began - created > max(self._now - began, self._terms.timeout)
+
+    def _may_be_its_usual_crash(self, failure: _Failure) -> bool:
+        """Return whether the Pod has crashed after a long run, and may only be slow to start again."""
+        return self._has_crashed(failure) and not _is_in_crash_loop(failure.verdict.pod)
 
     def _has_crashed(self, failure: _Failure) -> bool:
         crash = failure.verdict.pod.last_crash
@@ -191,7 +249,7 @@ class NodeExaminer:
     def _is_rolled_back(self, claim: Claim) -> bool:
         """Return whether an older node is not Drifted, which shows that a user has taken a change back."""
         # Karpenter marks the nodes one by one.
-        if self._now - (claim.drifted_at or self._now) < EARLY_DRIFT:
+        if self._now - self._drifted_at(claim) < EARLY_DRIFT:
             return False
         older = (each for each in self._obs.claims if each.created < claim.created)
         return any(each.ready and not each.drifted and not each.deleting for each in older)
@@ -214,6 +272,11 @@ class NodeExaminer:
         version = version_of(failure.verdict.pod)
         siblings = self._siblings_on_other_images(failure)
         return any(each.is_healthy and version_of(each.pod) == version for each in siblings)
+
+
+def _fail_together(one: _Failure, other: _Failure) -> bool:
+    is_same_workload = one.workload.identity == other.workload.identity
+    return not is_same_workload and abs(one.began - other.began) <= HALF_A_DAY
 
 
 def _is_in_crash_loop(pod: Pod) -> bool:

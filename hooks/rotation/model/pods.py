@@ -317,6 +317,8 @@ class Controller:
     """The message of the ``ReplicaFailure`` condition, which says why no Pod can be created."""
     unavailable_since: ParsedTime = None
     """Since when a Deployment's ``Available`` condition has been false."""
+    has_rolled_out: bool = False
+    """Whether a Deployment's last rollout has completed, so that its current version has once worked."""
     owner: Owner | None = None
     first_ordinal: int | None = None
     """The number of the first Pod of a StatefulSet that creates its Pods in order, and otherwise None."""

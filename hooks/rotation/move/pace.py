@@ -186,17 +186,9 @@ def _candidates(reader: Reader, workload: Progress, hung: Sequence[Pod]) -> list
 
 
 def dead_pods_to_evict(
-    reader: Reader,
-    move: MoveState,
-    workloads: Sequence[Progress],
-    old_node: str,
-    patience: timedelta,
-    now: datetime,
+    reader: Reader, old_node: str, patience: timedelta, now: datetime
 ) -> list[Pod]:
-    """Return the hung Pods that follow the scout off a broken node. Nothing awaits their replacements."""
-    # On a second bad image, they would only hide which node needs the repair.
-    if is_scouting(move, workloads) or is_successor_in_doubt(move, workloads):
-        return []
+    """Return the hung Pods that leave a broken node at once. Nothing awaits their replacements."""
     hung = hung_pods(reader.pods_on(old_node), patience, now)
     budgets = budgets_of(reader, hung)
     return [pod for pod in hung if not refusing_budgets(pod, budgets)][:_MAX_TURNS]

@@ -81,7 +81,7 @@ def is_refused(view: View, pod: Pod) -> bool:
 def _is_due_for_repair(view: View, claim: Claim) -> bool:
     """Return whether the faulty node is being replaced, or will be as soon as a lane is free."""
     # Otherwise each retry would resolve the page, and each failure would page again.
-    if claim.failed_attempts:
+    if claim.failed_attempts or view.pool.returns.of_claim(claim.name):
         return False
     if claim.deleting_since is not None and view.now - claim.deleting_since > RECENT:
         return False

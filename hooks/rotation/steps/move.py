@@ -130,28 +130,18 @@ def move_pods(rotation: MovingRotation) -> Decision:
         *_let_pods_stop_first(rotation),
     )
     if _has_room(rotation):
+        # Dead Pods have nothing to lose. The scheduler prefers the successor while that is empty.
+        if rotation.is_repair:
+            dead = pace.dead_pods_to_evict(
+                rotation.reader, rotation.claim.node_name, rotation.patience, now
+            )
+            writes += evict(rotation, move, dead, len(dead))
         for turn in pace.most_urgent(turns):
             pods = pace.pods_to_evict(
                 rotation.reader, turn, rotation.kept_pods, rotation.patience, now
             )
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
-        dead = _dead_pods_to_evict(rotation)
-        writes += evict(rotation, move, dead, len(dead))
     return keep_moving(rotation, move, writes)
-
-
-def _dead_pods_to_evict(rotation: MovingRotation) -> list[Pod]:
-    """Return Pods that the old node has broken. Their outage must not last for the whole move."""
-    if rotation.claim.name not in rotation.pool.broken_nodes:
-        return []
-    return pace.dead_pods_to_evict(
-        rotation.reader,
-        rotation.move,
-        rotation.workloads,
-        rotation.claim.node_name,
-        rotation.patience,
-        rotation.now,
-    )
 
 
 def _await_prometheus(rotation: MovingRotation, turns: Sequence[pace.Turn]) -> Decision:
@@ -203,6 +193,9 @@ def record_after(
 def _closes_successor(rotation: MovingRotation) -> bool:
     workloads = rotation.workloads
     if any(map(_needs_a_node, workloads)):
+        return False
+    # The dead Pods of a broken node are still stopping, and their replacements must find no other bad node.
+    if rotation.is_repair and rotation.now - rotation.move.started < _USUAL_START_TIME:
         return False
     # A descheduler evicts the Pods of a tainted node, so the next Pod would not get to start either.
     if any(map(_has_lost_a_replacement, workloads)):

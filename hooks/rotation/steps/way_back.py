@@ -28,6 +28,7 @@ from hooks.rotation.reports.move_events import returned_event
 from hooks.rotation.state.node_marks import unprotect_change
 from hooks.rotation.steps.move import evict, keep_moving, poll_delay, record_after, store
 from hooks.rotation.steps.protect import protect
+from hooks.rotation.successor.pod_requests import reschedulable_pods
 
 
 def wind_down(rotation: MovingRotation) -> Decision:
@@ -72,12 +73,14 @@ def go_back(rotation: MovingRotation) -> Decision:
     if move.returned is None:
         late = [each for each in workloads if each.record.failed_at is not None]
         failure = describe_failure(rotation.reader, late, _new_image(rotation))
+        # The successor then stays protected, or consolidation would put those Pods back on the broken node.
+        is_refuge = _has_taken_dead_pods(rotation)
         move = replace(
             move,
             returned=now.replace(microsecond=0),
             cause=f"{describe_outages(workloads, now)} {failure}".lstrip(),
-            has_faulty_successor=_should_close_successor(rotation, late),
-            has_settled_pods=_has_settled_pods(rotation),
+            has_faulty_successor=not is_refuge and _should_close_successor(rotation, late),
+            has_settled_pods=is_refuge or _has_settled_pods(rotation),
         )
     records = tuple(each.record for each in workloads)
     if move.has_faulty_successor and not move.has_settled_pods:
@@ -136,6 +139,15 @@ def _with_every_version(workload: Progress) -> MovingWorkload:
 def _has_settled_pods(rotation: MovingRotation) -> bool:
     others = [each for each in rotation.workloads if each.record.failed_at is None]
     return has_scout_arrived(rotation.move, others)
+
+
+def _has_taken_dead_pods(rotation: MovingRotation) -> bool:
+    """Return whether the old node is broken, and the successor has Pods that the move does not await."""
+    if not rotation.is_repair:
+        return False
+    awaited = {verdict.pod.key for each in rotation.workloads for verdict in each.replacements}
+    pods = reschedulable_pods(rotation.reader.pods_on(rotation.move.successor))
+    return any(pod.key not in awaited and not pod.deleting for pod in pods)
 
 
 def _should_close_successor(rotation: MovingRotation, late: Sequence[Progress]) -> bool:

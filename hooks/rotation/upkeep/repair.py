@@ -18,7 +18,7 @@ from hooks.rotation.health.drift import is_corrected, is_outdated
 from hooks.rotation.health.verdict import RECENT
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.decision import DEFAULT_RESYNC_DELAY, Decision, Step, Upkeep
-from hooks.rotation.model.durations import HALF_A_DAY, add_clamped
+from hooks.rotation.model.durations import ALWAYS, HALF_A_DAY, add_clamped
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -55,7 +55,8 @@ def current_repairs(view: View, selected: str = "", *, searches: bool = True) ->
         # A typing error in the policy must not lose the evidence.
         return stored if view.governance.names else None
     wanted = _wanted(view, policy, selected, searches=searches)
-    if wanted is None and stored is not None and _delays_retries(view, stored):
+    # The request lasts for its whole time. Further nodes can break, and a return waits for its end.
+    if wanted is None and stored is not None and stored.is_open(view.now):
         return replace(stored, claims=frozenset(), broken=frozenset())
     return wanted
 
@@ -73,12 +74,6 @@ def store_repairs(view: View, current: Repairs | None) -> dict[str, str | None]:
     if current == view.pool.repair:
         return {}
     return {names.REPAIR: None if current is None else to_annotation(current)}
-
-
-def _delays_retries(view: View, stored: Repairs) -> bool:
-    """Return whether a return waits for the end of the request, so that a new one must not begin yet."""
-    is_open = stored.is_open(view.now)
-    return is_open and any(each.at >= stored.since for each in view.pool.returns.moves)
 
 
 def _wanted(view: View, policy: Policy, selected: str, *, searches: bool) -> Repairs | None:
@@ -157,8 +152,10 @@ def _to_examine(
     others: Sequence[Claim],
 ) -> list[Claim]:
     """Return a bounded number of the nodes that are ``known`` to be broken, and of the suspect ``others``."""
-    # A Pod that has failed before the change has had its time by then. Later, only a halt causes a look.
+    # A Pod that has failed before the change has had its time by then. Later, only an incident causes a look.
     span = add_clamped(view.now, -RECENT - policy.safety.recovery_timeout)
+    if view.pool.repairs is not None and view.pool.repairs.is_open(view.now):
+        span = ALWAYS
     suspects = []
     fresh = []
     for claim in others:

@@ -22,6 +22,7 @@ from hooks.rotation.model.records import (
     Watch,
     Workload,
 )
+from hooks.rotation.model.urgent import Repairs
 from hooks.rotation.model.verdicts import Cause
 from tests.rotation.health.objects import LAST_WEEK, MINUTE, NOW, app, claim, pod, reader_of
 from tests.support.observations import observed
@@ -30,6 +31,7 @@ HOUR = timedelta(hours=1)
 GOOD, BAD = Revision("good"), Revision("bad")
 POOL = Pool("api", "uid")
 PINNED = NOW - 20 * MINUTE
+REPAIRING = replace(POOL, repair=Repairs(PINNED, NOW + HOUR, frozenset(), frozenset()))
 NEW = claim("new", NOW - 48 * HOUR, revision=BAD, drifted=True, drifted_at=PINNED)
 OLD = claim("old", revision=GOOD, drifted=True, drifted_at=NOW - 50 * HOUR)
 DB = Workload("shop", "StatefulSet", "db", 1)
@@ -153,6 +155,49 @@ def test_a_halt_blames_only_its_new_nodes() -> None:
     assert examine(stillborn("db-0", MINUTE), pool=halted)
     assert examine(pod("db-0", "new"), stillborn("web-0", 30 * HOUR), pool=halted)
     assert examine(stopped("web-0", 30 * HOUR, "old"), claims=(OLD, NEW), pool=halted) == []
+
+
+def test_an_old_failure_counts_only_after_a_rollback_or_if_nothing_works() -> None:
+    both = (stopped("db-0", 20 * HOUR), stopped("web-0", 20 * HOUR))
+    pinned = replace(OLD, drifted=False, drifted_at=None)
+    assert examine(*both)
+    assert examine(*both, pod("mail-0", "new")) == []
+    assert examine(both[0], pod("mail-0", "new"), claims=(NEW, pinned))
+    assert examine(both[0], stopped("web-0", 40 * HOUR)) == []
+
+
+def test_apps_that_are_slow_to_start_after_a_daily_crash_are_no_evidence() -> None:
+    crash = Crash("OOMKilled", 3, 23 * HOUR, NOW - HOUR)
+    pods = (stopped(name, last_crash=crash, restarts=3) for name in ("db-0", "web-0"))
+    assert examine(*pods, claims=(NEW, replace(OLD, drifted=False)), pool=REPAIRING) == []
+
+
+def replaced(name: str) -> Pod:
+    """Return a Deployment's Pod that has never been Ready."""
+    labels = {"app": name, "pod-template-hash": "1"}
+    return stillborn(
+        f"{name}-1-x", controller_kind="ReplicaSet", controller_name=f"{name}-1", labels=labels
+    )
+
+
+@pytest.mark.parametrize("has_rolled_out", [True, False])
+def test_two_deployments_that_have_worked_count_without_their_old_pods(
+    has_rolled_out: bool,
+) -> None:
+    controllers = {e: Controller(app(e), 1, has_rolled_out=has_rolled_out) for e in ("api", "web")}
+    assert examine(replaced("api"), controllers=controllers) == []
+    assert (
+        bool(examine(replaced("api"), replaced("web"), controllers=controllers)) is has_rolled_out
+    )
+    assert bool(examine(replaced("api"), pool=REPAIRING, controllers=controllers)) is has_rolled_out
+
+
+def test_during_a_repair_a_new_failure_needs_no_evidence_of_its_own() -> None:
+    assert examine(stillborn("db-0", 16 * MINUTE), pool=REPAIRING)
+    assert examine(stillborn("db-0", 30 * HOUR), pool=REPAIRING) == []
+    everywhere = (stillborn("db-0"), stopped("db-1", node="old"))
+    assert examine(*everywhere, claims=(NEW, OLD), pool=REPAIRING)
+    assert examine(*everywhere, claims=(NEW, replace(OLD, drifted=False)), pool=REPAIRING) == []
 
 
 def test_a_known_node_stays_broken_while_a_pod_fails_there() -> None:

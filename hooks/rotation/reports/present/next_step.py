@@ -93,7 +93,7 @@ def _deletions_of_dead_pods(view: View, down: Sequence[WorkloadState]) -> Iterat
         if refused := [pod.name for pod in dead if is_refused(view, pod)]:
             text = (
                 "The faulty node is being drained, but a PodDisruptionBudget refuses to evict the dead Pods"
-                f" of {state.workload.title}. Delete them, or wait for the node's terminationGracePeriod:"
+                f" of {state.workload.title}. Only a terminationGracePeriod would end that. Delete them:"
             )
             command = f"kubectl delete pod -n {state.workload.namespace} {' '.join(refused)}"
             yield NextStep(Action.DELETE_POD, text, command)
