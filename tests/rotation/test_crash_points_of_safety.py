@@ -20,7 +20,7 @@ from tests.support.arrivals import differences, ending, lines_of, recorded, stri
 from tests.support.live import NODE
 from tests.support.mishaps import Fault, Journey, Run
 from tests.support.recording import Passed
-from tests.support.safety_journeys import OUTCOMES, SAFETY_JOURNEYS
+from tests.support.safety_journeys import OUTCOMES, SAFETY_JOURNEYS, has_no_repair
 
 MARKERS = (names.LAST_CHANCE, names.FOR_DRIFT, names.WAITING)
 RECORDS = (
@@ -91,8 +91,9 @@ def test_an_undisturbed_journey_reports_its_course_and_leaves_nothing(journey: J
     assert ending(run)["lines"] == {
         line: Counter(reasons)[each] for line, each in lines_of(run).items()
     }
-    # Only the warning about a drift loop lasts.
-    assert safety_state(run) <= {"drift-probe looping"}
+    # Only the warning about a drift loop lasts, and a repair's request until its time is over.
+    assert safety_state(run) <= {"drift-probe looping", "repair"}
+    assert has_no_repair(run.cluster)
     nodes = run.cluster.objects[NODE]
     assert [name for name in nodes if names.SURGE_FOR in run.cluster.notes(nodes[name])] == []
 

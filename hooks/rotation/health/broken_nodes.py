@@ -121,7 +121,7 @@ class NodeExaminer:
         claim = failure.claim
         if self._is_blamed(claim) or self._has_caused_a_return(failure):
             return True
-        if self._may_be_its_usual_crash(failure):
+        if _may_be_its_usual_crash(failure.verdict.pod):
             return False
         if self._belongs_to_the_repair(failure):
             return True
@@ -208,7 +208,7 @@ class NodeExaminer:
         pod = failure.verdict.pod
         if failure.began > self._drifted_at(failure.claim):
             return False
-        if self._may_be_its_usual_crash(failure):
+        if _may_be_its_usual_crash(pod):
             return False
         if self._has_stopped_working(failure):
             return True
@@ -234,10 +234,6 @@ class NodeExaminer:
         if failure.verdict.sign is Sign.RELAPSED:
             return True
         return began - created > max(self._now - began, self._terms.timeout)
-
-    def _may_be_its_usual_crash(self, failure: _Failure) -> bool:
-        """Return whether the Pod has crashed after a long run, and may only be slow to start again."""
-        return self._has_crashed(failure) and not _is_in_crash_loop(failure.verdict.pod)
 
     def _has_crashed(self, failure: _Failure) -> bool:
         crash = failure.verdict.pod.last_crash
@@ -279,9 +275,21 @@ def _fail_together(one: _Failure, other: _Failure) -> bool:
     return not is_same_workload and abs(one.began - other.began) <= HALF_A_DAY
 
 
+def _has_failed_with_a_crash(pod: Pod) -> bool:
+    crash = pod.last_crash
+    if crash is None:
+        return False
+    # The last of a Pod's old restarts says nothing about a failure that has begun much later.
+    return crash.restarted is None or (pod.last_change or ALWAYS) - crash.restarted < RECENT
+
+
 def _is_in_crash_loop(pod: Pod) -> bool:
     crash = pod.last_crash
     if crash is None or crash.restarts <= 1 or crash.ran >= RECENT:
         return False
-    # The last of a Pod's old restarts says nothing about a failure that has begun much later.
-    return crash.restarted is None or (pod.last_change or ALWAYS) - crash.restarted < RECENT
+    return _has_failed_with_a_crash(pod)
+
+
+def _may_be_its_usual_crash(pod: Pod) -> bool:
+    """Return whether the Pod has crashed after a long run, and may only be slow to start again."""
+    return _has_failed_with_a_crash(pod) and not _is_in_crash_loop(pod)

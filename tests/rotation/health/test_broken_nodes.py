@@ -172,6 +172,11 @@ def test_apps_that_are_slow_to_start_after_a_daily_crash_are_no_evidence() -> No
     assert examine(*pods, claims=(NEW, replace(OLD, drifted=False)), pool=REPAIRING) == []
 
 
+def test_yesterdays_crash_does_not_explain_that_two_workloads_hang() -> None:
+    crash = Crash("OOMKilled", 3, 23 * HOUR, NOW - 20 * HOUR)
+    assert examine(*(stopped(name, last_crash=crash, restarts=3) for name in ("db-0", "web-0")))
+
+
 def replaced(name: str) -> Pod:
     """Return a Deployment's Pod that has never been Ready."""
     labels = {"app": name, "pod-template-hash": "1"}
