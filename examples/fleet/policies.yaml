@@ -12,7 +12,8 @@ spec:
       start: "02:00"
       end: "06:00"
   strategy: MoveFirst
-  # The NodePool's expireAfter is a hard limit here, so maxAge is a week lower.
+  # The NodePool's expireAfter is a hard limit here, so maxAge is a week lower. Otherwise, we recommend
+  # an expireAfter that is four weeks longer.
   maxAge: 510h
   ageThreshold: calendar
   rotateAhead: true
