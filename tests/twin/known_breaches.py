@@ -18,13 +18,9 @@ _TAKEN_FOR_A_LOCK = KnownFailure(
     "The last chance stops a single Pod that can start on no node, because it seems to have a lock.",
     "evicted: unrestartable-(3 was down for 6|2 was down for 1):15:",
 )
-_UNREPAIRED_IMAGE = KnownFailure(
-    "A revision at fault gets one move in a last window, so the other nodes expire untried.",
-    r"expired: NodeClaim \S+ \(deleted Wed 30 Dec 0[49]:",
-)
 _OPTED_OUT = KnownFailure(
     "A node exceeds maxAge if a user's do-not-disrupt covers its last window before that age.",
-    r"overdue: NodeClaim \S+ \(deleted Fri 25 Dec",
+    r"overdue: NodeClaim \S+ \(deleted Wed 23 Dec",
 )
 _LOST_SUCCESSOR = KnownFailure(
     "A move that loses its successor is repeated only in the next window, even if that is after maxAge.",
@@ -44,7 +40,6 @@ KNOWN_BREACHES: Mapping[tuple[str, int], Sequence[KnownFailure]] = {
     ("", 20): [_weak_image(2)],
     ("", 38): [_TAKEN_FOR_A_LOCK],
     ("", 72): [_UNRESTARTABLE],
-    ("", 109): [_UNREPAIRED_IMAGE] * 4,
     ("", 114): [_weak_image(2)],
     ("", 128): [_TAKEN_FOR_A_LOCK],
     ("", 133): [_OPTED_OUT],

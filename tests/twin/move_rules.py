@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import datetime
+from datetime import datetime, timedelta
 from itertools import product
 
 from hooks.names import RETURNS
@@ -95,6 +95,10 @@ def needless_returns(run: Timeline) -> Iterator[str]:
             continue
         pods = (pod for pod in run.before("Pod", move.returned) if is_work(pod))
         unready = [pod for pod in pods if namespace_of(pod) in move.failed and not is_serving(pod)]
+        # The record has whole seconds, and a pull can fail within the second of the return.
+        names = set(map(name_of, unready))
+        later = run.before("Pod", move.returned + timedelta(seconds=1))
+        unready += (pod for pod in later if name_of(pod) in names)
         if not unready and not run.bad_nodes:
             yield f"{move} went back, although every Pod was Ready"
         elif unready and not any(_cannot_start_in_time(run, pod) for pod in unready):
