@@ -84,7 +84,9 @@ def _with_failing_scout(policies: Rules, *pods: Json) -> State:
     state = _successor_is_up(policies, *pods, has_new_image=True)
     state = _until(state._replace(has_bad_image=True), _successor_is_closed)
     (scout,) = unready(state)
-    return state._replace(apps=put(state.apps, changed(scout, fail_to_pull)))
+    # After a fault of the registry, an only Pod has no time left.
+    failing = changed(scout, lambda pod: fail_to_pull(pod, "no space left"))
+    return state._replace(apps=put(state.apps, failing))
 
 
 def _is_soaking(state: State) -> bool:

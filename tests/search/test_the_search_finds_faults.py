@@ -197,7 +197,7 @@ SAFETY_MUTANTS: dict[str, tuple[str, tuple[tuple[object, str, Callable[..., obje
     ),
     "S5: two nodes of one workload": (
         "a drain only waits",
-        ((blocked_drain, "workloads_on", lambda *_: frozenset({"00000000"})),),
+        ((blocked_drain, "workloads_to_reserve", lambda *_: frozenset({"00000000"})),),
     ),
     "jobs: drained a Job": ("a Job is running", ((hazards, "awaited_pods", _no_hazards),)),
     "jobs: Karpenter may consolidate": (
