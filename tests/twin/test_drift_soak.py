@@ -137,8 +137,7 @@ def load_by_day(it: App) -> None:
 
 def test_an_image_whose_pods_recover_by_night_gains_a_node_a_night_until_two_apps_fail() -> None:
     run = run_of(app(load_by_day, 19 * HOUR), NEW_IMAGE, until=4 * DAY + 6 * HOUR)
-    # The first two nodes have the replicas of one app.
-    assert [(drain.at - MONDAY).days for drain in run.drains if drain.rotated] == [1, 2, 3]
+    assert sorted((drain.at - MONDAY).days for drain in run.drains if drain.rotated) == [1, 2]
     assert our_pages(run) == [HALTED]
 
 

@@ -45,6 +45,9 @@ def faulty_claims(view: View) -> list[Claim]:
 
 def is_being_repaired(view: View, pods: Sequence[Pod]) -> bool:
     """Return whether a repair that is in progress will bring back the workload that has these Pods."""
+    # A paused rotation keeps its lane for a while, but repairs nothing.
+    if view.is_paused:
+        return False
     due = {
         claim.node_name: claim for claim in faulty_claims(view) if _is_due_for_repair(view, claim)
     }

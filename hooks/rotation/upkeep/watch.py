@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from hooks.rotation.checks.drift_soak import soak_of
+from hooks.rotation.checks.drift_soak import SoakStarts, read_soak_starts, soak_of
 from hooks.rotation.checks.failing_pods import (
     describe_moved_pod,
     describe_read_error,
@@ -110,7 +111,14 @@ def review_watch(
 def _soaking_nodes(view: View, policy: Policy) -> frozenset[str]:
     if policy.drift_soak is None:
         return frozenset()
-    return frozenset(claim.node_name for claim in soak_of(view.obs, policy.drift_soak).nodes)
+    starts: SoakStarts = {}
+    # Pods that fail every day prolong the soak. The watch goes on, because they recover before each window.
+    if view.pool.watch.rotations:
+        with suppress(ReadTimeoutError):
+            starts = read_soak_starts(view.reader, view.obs, policy)
+    return frozenset(
+        claim.node_name for claim in soak_of(view.obs, policy.drift_soak, starts).nodes
+    )
 
 
 # --- The record. ---
