@@ -296,6 +296,14 @@ spec:
                     Nodes that have reached ageThreshold are rotated before drifted nodes. The default is
                     false.
                   type: boolean
+                manageBudgets:
+                  description: >-
+                    If true, noderotation adds disruption budgets to each NodePool and keeps them up to date.
+                    They block Karpenter's drift if rotateDrifted is true, and pause its consolidation around
+                    the windows, during a pause, and during rotations outside the windows. Your own budgets
+                    stay. The drift block ends a week after noderotation has stopped running. This field needs
+                    the ClusterRole noderotation-hooks-manage-budgets. The default is false.
+                  type: boolean
                 drift:
                   description: >-
                     Configures how fast rotateDrifted rolls out a new image or template.
@@ -866,6 +874,12 @@ spec:
                     removes this field.
                   type: string
                   format: date-time
+                lastSyncAt:
+                  description: >-
+                    The time at which the hook server last completed a sync of any NodePool, to within about
+                    a minute. Only one RotationPolicy in the cluster has this field.
+                  type: string
+                  format: date-time
                 matchedNodePools:
                   description: The number of NodePools that this policy applies to.
                   type: integer
@@ -1014,7 +1028,8 @@ spec:
                     with another policy. Halted is present only while noderotation has stopped rotating a
                     NodePool, because evicted workloads did not become Ready again or a new node turned
                     NotReady. Returned is present only while an old node is kept because its move went back.
-                    Each condition's message has the details.
+                    Unprotected is present only while a NodePool lacks disruption budgets that the policy
+                    relies on. Each condition's message has the details.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
@@ -1024,7 +1039,7 @@ spec:
                     required: [type, status, lastTransitionTime, reason, message]
                     properties:
                       type:
-                        description: The type of the condition, which is Ready, Halted or Returned.
+                        description: The type of the condition, which is Ready, Halted, Returned or Unprotected.
                         type: string
                         maxLength: 316
                       status:

@@ -21,6 +21,7 @@ from forecast.model.simulated_node import SimulatedNode
 from forecast.node_life import NodeLife, node_life_of
 from forecast.recommended import suits_soak
 from hooks.rotation.checks.successor_pools import successor_pool_findings
+from hooks.rotation.disruption.protection import Gap, protection_findings, protection_gaps
 from hooks.rotation.model.blockers import HeldBy
 from hooks.rotation.model.codes import Finding, ObjectCode, fatal, warning
 from hooks.rotation.model.durations import format_human_duration
@@ -87,6 +88,8 @@ class Report:
     figures: list[PoolSchedule] = field(default_factory=list)
     notes: list[Note] = field(default_factory=list)
     drift: list[DriftOutlook] = field(default_factory=list)
+    gaps: Mapping[str, Gap] = field(default_factory=dict)
+    """Why NodePools are not protected, by name."""
 
     @property
     def is_fatal(self) -> bool:
@@ -107,13 +110,15 @@ def build_check_report(
 
     ``lives`` has the nodes of each NodePool in a forecast, which add detail to the findings about drift.
     """
-    result = Report(notes=list(inputs.notes))
+    result = Report(
+        notes=list(inputs.notes), gaps=protection_gaps(inputs.pools, inputs.policies, now)
+    )
     for policy in inputs.policies:
         if isinstance(policy, InvalidPolicy):
             result.rows += [Row(finding, policy.name) for finding in policy_findings(policy, now)]
     result.rows += [Row(finding, name) for name, finding in inputs.policy_warnings]
     used_policies: set[str] = set()
-    for stored, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
+    for stored in inputs.pools:
         pool = without_stale_hold(stored, inputs.policies)
         governance = resolve_governance(inputs.policies, pool.labels)
         used_policies.update(governance.names)
@@ -131,7 +136,7 @@ def build_check_report(
             pods=(),
             settings=RotationSettings(suspended=inputs.suspended),
         )
-        drift = drift_outlook_of(obs, disruption, (lives or {}).get(pool.name, ()))
+        drift = drift_outlook_of(obs, (lives or {}).get(pool.name, ()))
         result.drift.append(drift)
         result.rows += [Row(finding, governing, pool.name) for finding in drift.findings()]
         if governance.policy is None:
@@ -148,7 +153,7 @@ def build_check_report(
                 for blocker in (*blockers, *pool_held_by(pool, governance.policy, now))
             ]
             _report_governed_pool(result, governance.policy, pool, inputs, now)
-            fallbacks = fallback_findings(governance.policy, pool, disruption, claims, inputs.pools)
+            fallbacks = fallback_findings(governance.policy, pool, claims, inputs.pools)
             result.rows += [Row(finding, governing, pool.name) for finding in fallbacks]
     for policy in inputs.policies:
         if isinstance(policy, Policy):
@@ -236,6 +241,7 @@ def _report_governed_pool(
     pool_findings = [
         *findings(timetable, claims, now, room_elsewhere=room_elsewhere),
         *unrotatable_findings(policy, pool),
+        *protection_findings(policy, pool, now),
         *successor_pool_findings(policy, inputs.policies, inputs.pools, now),
     ]
     if not any(finding.severity == "fatal" for finding in pool_findings):

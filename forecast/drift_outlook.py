@@ -8,8 +8,8 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from forecast.model.simulated_node import SimulatedNode
-from forecast.nodepool_budgets import Disruption, DriftBudgets, drift_budgets_of
 from forecast.wording import counted, named, roughly
+from hooks.rotation.disruption.budgets import DriftBudgets, drift_budgets_of
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
@@ -110,12 +110,10 @@ class DriftOutlook(NamedTuple):
             yield warning(code, f"{headline([self])} {advice([self])}".rstrip())
 
 
-def drift_outlook_of(
-    obs: Observation, disruption: Disruption | None, lives: Iterable[SimulatedNode]
-) -> DriftOutlook:
+def drift_outlook_of(obs: Observation, lives: Iterable[SimulatedNode]) -> DriftOutlook:
     """Return the outlook of a NodePool. ``lives`` are its nodes in a forecast, if there is one."""
-    budgets = drift_budgets_of(disruption)
     pool = obs.pool
+    budgets = drift_budgets_of(pool.disruption)
     now = obs.now
     policy = resolve_governance(obs.policies, pool.labels).policy
     has_drift = any(claim.drifted for claim in obs.claims)
@@ -221,11 +219,16 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
         steps.append("use a RotationPolicy with rotateDrifted: true")
     elif policies := [e.policy.name for e in pools if e.policy and not e.policy.rotate_drifted]:
         steps.append(f"set rotateDrifted: true in {named('RotationPolicy', policies)}")
-    if free := [each.pool.name for each in pools if not each.is_held]:
-        steps.append(
-            f"stop Karpenter from acting first: add the disruption budget {_BUDGET}"
-            f" to {named('NodePool', free)}"
-        )
+    # If the policy has rotateDrifted already, the report that the NodePool is not protected has the advice.
+    if steps and (free := [each for each in pools if not each.is_held]):
+        listed = [each.pool.name for each in free if each.pool.disruption.listed_by]
+        if len(listed) < len(free):
+            steps.append("set manageBudgets: true too, which stops Karpenter from acting first")
+        if listed:
+            steps.append(
+                f"stop Karpenter from acting first: add the disruption budget {_BUDGET}"
+                f" to {named('NodePool', listed)}"
+            )
     return (
         f"To replace Drifted nodes in maintenance windows, {'. Then '.join(steps)}."
         if steps

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from forecast.nodepool_budgets import Disruption, pauses_of
 from forecast.wording import named
 from hooks import names
 from hooks.rotation.checks.successor_pools import selected_pools
+from hooks.rotation.disruption.budgets import pauses_of
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -24,13 +24,13 @@ from hooks.rotation.successor.requirements import labels_satisfy
 def fallback_findings(
     policy: Policy,
     pool: Pool,
-    disruption: Disruption,
     claims: Sequence[Claim],
     pools: Sequence[Pool],
 ) -> Iterator[Finding]:
     """Yield the warnings for one NodePool and its NodeClaims. ``pools`` are all NodePools of the cluster."""
     if policy.recreate or pool.static:
         return
+    disruption = pool.disruption
     consolidates = disruption.consolidates and ALWAYS not in pauses_of(disruption.budgets)
     selected = selected_pools(policy, pools)
     if names.CAPACITY_TYPE_LABEL in policy.required:

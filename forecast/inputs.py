@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 from typing_extensions import override
 
-from forecast.nodepool_budgets import Disruption
+from forecast.expected_budgets import with_expected_budgets
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -61,8 +61,6 @@ class Inputs:
     """The problems found in NodePool manifests, as pairs of the NodePool's name and a finding."""
     suspended: bool = False
     """Whether the hook server is configured to start no rotations."""
-    disruptions: tuple[Disruption, ...] = ()
-    """The ``spec.disruption`` of each NodePool, in the order of ``pools``."""
     policy_warnings: tuple[tuple[str, Finding], ...] = ()
     """The problems found in RotationPolicy manifests, as pairs of the policy's name and a finding."""
     policy_manifests: tuple[Mapping[str, Any], ...] = ()
@@ -76,6 +74,14 @@ class Inputs:
         """Return the objects after Karpenter has marked the named NodeClaims as Drifted."""
         claims = (as_drifted(c, now) if c.name in names else c for c in self.claims)
         return replace(self, claims=tuple(claims))
+
+    def with_expected_budgets(self, now: datetime, *, is_proposal: bool) -> Inputs:
+        """Return the objects after the hook server has seen those that are not in the cluster yet."""
+        pools = (
+            with_expected_budgets(pool, self.policies, now, is_proposal=is_proposal)
+            for pool in self.pools
+        )
+        return replace(self, pools=tuple(pools))
 
     def manifest_findings_of(self, pool: str) -> Iterator[Finding]:
         """Return the problems found in the manifest of the NodePool with the given name."""

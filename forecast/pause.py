@@ -10,10 +10,12 @@ from forecast.model.fleet import Fleet
 from forecast.model.plan import initial_states_of
 from forecast.model.simulated_node import Assumptions
 from forecast.model.simulation import simulate
-from forecast.nodepool_budgets import Disruption, drift_budgets_of, pauses_of
+from hooks.rotation.disruption.budgets import drift_budgets_of, pauses_of
+from hooks.rotation.disruption.protection import holds_back_consolidation
 from hooks.rotation.model.durations import NEVER
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import ALWAYS
 from hooks.rotation.policy.schedule import deadline
 
@@ -36,11 +38,14 @@ class PauseEffects:
     """False if it is known that no RotationPolicy selects any of the NodePools."""
 
 
-def open_disruptions(pool: Pool, disruption: Disruption, now: datetime) -> Iterator[str]:
-    """Yield "drift" and "consolidation", unless the NodePool's settings block them throughout its freeze."""
+def open_disruptions(pool: Pool, policy: Policy | None, now: datetime) -> Iterator[str]:
+    """Yield "drift" and "consolidation", unless they are blocked throughout the NodePool's freeze."""
+    disruption = pool.disruption
     end = pool.freeze if isinstance(pool.freeze, datetime) else NEVER
-    if drift_budgets_of(disruption).pause_end(now) < end:
+    if not pool.drift_is_held and drift_budgets_of(disruption).pause_end(now) < end:
         yield "drift"
+    if holds_back_consolidation(pool, policy, now):
+        return
     if disruption.consolidates and not pool.static and ALWAYS not in pauses_of(disruption.budgets):
         yield "consolidation"
 

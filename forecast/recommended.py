@@ -1,7 +1,6 @@
 """Define the recommended set-up, which the guides describe and ``noderotation suggest`` starts from.
 
 The defaults of a RotationPolicy differ from it, because they must not change under existing policies.
-The set-up also pauses consolidation around the windows, which :mod:`forecast.consolidation_pause` computes.
 :mod:`hooks.rotation.policy.max_age` computes the reserve between ``maxAge`` and ``expireAfter``.
 """
 
@@ -25,16 +24,20 @@ RECOMMENDED_POLICY: Final = replace(
     drift_soak=timedelta(hours=20),
     drift_deadline=timedelta(hours=120),
     repairs_outside_windows=True,
+    manage_budgets=True,
     # Karpenter then chooses the zone and the capacity type, as far as the Pods leave it the choice.
     required=(names.ARCH_LABEL,),
 )
 """The settings of the recommended RotationPolicy. It has no name, selector, windows or ``maxAge``."""
-DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": ["Drifted"]}
-"""The NodePool disruption budget that leaves Drifted nodes to noderotation."""
 CHART_VALUES: Final = MappingProxyType(
-    {"moveFirst.enabled": True, "drain.enabled": True, "drain.protectLastReplica": True}
+    {
+        "moveFirst.enabled": True,
+        "manageBudgets.enabled": True,
+        "drain.enabled": True,
+        "drain.protectLastReplica": True,
+    }
 )
-"""The Helm values that allow moves, and that install the graceful drain."""
+"""The Helm values that allow moves and patches of NodePools, and that install the graceful drain."""
 _LONGEST_WAIT_FOR_SOAK: Final = timedelta(days=3, hours=1)
 """Three days, and the hour that the end of daylight saving time adds."""
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from forecast.ownership import HELM, RELEASE_NAME, RELEASE_NAMESPACE, manager_of, metadata_map
+from forecast.ownership import HELM, RELEASE_NAMESPACE, manager_of, metadata_map
 from hooks import names
 
 HOOK_SERVER: Final = "noderotation-hooks"
@@ -54,6 +54,6 @@ def release_of(hook_server: Mapping[str, Any]) -> Release:
     return Release(
         namespace,
         manager_of(hook_server),
-        str(annotations.get(RELEASE_NAME) or ""),
+        str(annotations.get(names.HELM_RELEASE_NAME) or ""),
         str(annotations.get(RELEASE_NAMESPACE) or namespace),
     )

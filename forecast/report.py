@@ -34,6 +34,7 @@ from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.snapshot import Snapshot
 from forecast.wording import counted, local
 from hooks import names
+from hooks.rotation.disruption.protection import Gap
 from hooks.rotation.model.codes import Code, Finding, ObjectCode
 from hooks.rotation.model.durations import NEVER, format_human_duration
 from hooks.rotation.model.name_lists import format_name_list
@@ -77,6 +78,8 @@ class Report:
     """The Pods that a drain harms, in all NodePools."""
     draining: Sequence[DrainingNode]
     drift: Sequence[DriftOutlook]
+    gaps: Mapping[str, Gap]
+    """Why NodePools are not protected, by name."""
 
     @property
     def has_policy(self) -> bool:
@@ -171,6 +174,7 @@ def build_report(
         risks,
         draining,
         check_result.drift,
+        check_result.gaps,
     )
 
 

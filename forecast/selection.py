@@ -244,6 +244,7 @@ def narrow(report: Report, selection: Selection) -> Report:
             for each in report.drift
             if each.pool.name in pools
         ],
+        gaps={name: gap for name, gap in report.gaps.items() if name in pools},
         comparison=report.comparison.narrowed(
             pools, keeps, lambda each: selection.includes(*each.identity)
         ),

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from forecast.inputs import Inputs, as_drifted
+from forecast.liveness import Heartbeat
 from forecast.model.fleet import Fleet
 from forecast.release import Release
 from hooks.rotation.model.policy import Policy
@@ -39,6 +40,8 @@ class Snapshot:
     release: Release | None = None
     # What the user's manifests have changed, or None if this is the cluster as it is.
     proposal: Proposal | None = None
+    # What the RotationPolicies show about the last sync, or None if they show nothing.
+    heartbeat: Heartbeat | None = None
 
     def with_drift(self, names: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster after Karpenter has marked the named NodeClaims as Drifted."""
@@ -53,6 +56,12 @@ class Snapshot:
             fleet=replace(self.fleet, claims=claims),
             inputs=self.inputs.with_drift(names, now),
         )
+
+    def with_expected_budgets(self, now: datetime, *, is_proposal: bool) -> Snapshot:
+        """Return the cluster after the hook server has seen the objects that are not in it yet."""
+        inputs = self.inputs.with_expected_budgets(now, is_proposal=is_proposal)
+        fleet = replace(self.fleet, node_pools={pool.name: pool for pool in inputs.pools})
+        return replace(self, fleet=fleet, inputs=inputs)
 
     def with_written_budgets(self, keys: Collection[str], now: datetime) -> Snapshot:
         """Return the cluster with the named PDBs written now. A rotation is patient with a new blocker."""

@@ -24,6 +24,7 @@ from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Pod
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.records import Workload
 from hooks.rotation.policy.governance import resolve_governance
 from hooks.rotation.policy.schedule import duration_or_none
@@ -152,6 +153,14 @@ def _grace_doubts(before: Fleet, after: Report) -> Iterator[str]:
             )
 
 
+def _needed_permissions(old: Policy, new: Policy) -> Iterator[str]:
+    given = "which the forecast takes as given"
+    if new.move_first and not old.move_first:
+        yield f"MoveFirst needs the Helm value moveFirst.enabled, {given}."
+    if new.manage_budgets and not old.manage_budgets:
+        yield f"manageBudgets needs the Helm value manageBudgets.enabled, {given}."
+
+
 def _caveats(before: Report, after: Report, displaced: Sequence[DisplacedPod]) -> Iterator[str]:
     if displaced:
         pools = sorted({name for _, _, others in displaced for name in others})
@@ -174,8 +183,7 @@ def _caveats(before: Report, after: Report, displaced: Sequence[DisplacedPod]) -
             continue
         if old.name != new.name:
             yield f"NodePool {each.pool.name} gets RotationPolicy {new.name} in place of {old.name}."
-        if new.move_first and not old.move_first:
-            yield "MoveFirst needs the Helm value moveFirst.enabled, which the forecast takes as given."
+        yield from _needed_permissions(old, new)
         if (old.safety, old.strategy, old.drift_soak) != (new.safety, new.strategy, new.drift_soak):
             yield "Every new node works in the forecast, so it does not show what a safeguard is worth."
 

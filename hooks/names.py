@@ -161,6 +161,13 @@ MOVE_CHECK: Final = PREFIX + "move-check"
 """``passed`` if the hook server may evict Pods and taint Nodes, and otherwise what the user must change."""
 MOVE_CHECK_PASSED: Final = "passed"
 
+MANAGED_BUDGETS: Final = PREFIX + "managed-budgets"
+"""The disruption budgets that the hook server has added to the NodePool (JSON)."""
+BUDGETS_REFUSED: Final = PREFIX + "budgets-refused"
+"""Why the hook server's last patch of the disruption budgets has failed."""
+LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
+HELM_RELEASE_NAME: Final = "meta.helm.sh/release-name"
+
 DRIFT_PROBE: Final = PREFIX + "drift-probe"
 """The rotation that tests whether new nodes drift at once, and its result (JSON).
 

@@ -216,6 +216,14 @@ def parse_enabled_annotation(text: str) -> str:
     return text and _parse_matching(_ANNOTATION_KEY, "the key of an annotation", text)
 
 
+def parse_budget_lease(text: str) -> timedelta:
+    """Parse a duration that outlasts the minute between two syncs, and that a cron date can begin."""
+    lease = _parse_duration("7d", text)
+    if not timedelta(minutes=3) <= lease <= timedelta(days=90):
+        raise ValueError("must be at least 3m and at most 90d")
+    return lease
+
+
 def parse_history_max_age(text: str) -> timedelta:
     """Parse a duration from an hour to ten years."""
     age = _parse_duration("400d", text)

@@ -54,6 +54,8 @@ class Settings:
     placeholder_annotations: Mapping[str, str]
     hook_timeout: timedelta
     suspend: bool
+    budget_lease: timedelta
+    """How long a timed disruption budget lasts if the hook server does not renew it."""
     prometheus_url: str
     """The address for the queries of ``safety.holdWhile``, without a trailing slash. It can be empty."""
     prometheus_credentials_dir: Path | None
@@ -234,6 +236,13 @@ OPTIONS: Final = (
         "If true, the server writes a RotationRecord for each rotation attempt and for each node "
         "that is deleted without a rotation.",
         setting_values.parse_switch,
+    ),
+    Option(
+        "budget_lease",
+        "7d",
+        "Under spec.manageBudgets, how long Karpenter's drift stays blocked after the hook server has "
+        "stopped. The hook server renews the block after a seventh of this time.",
+        setting_values.parse_budget_lease,
     ),
     Option(
         "history_max_age",

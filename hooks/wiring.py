@@ -38,6 +38,7 @@ from hooks.notify.notifier import Notifier
 from hooks.settings import Settings
 from hooks.sync import rotationpolicy as sync_rotationpolicy
 from hooks.sync.deployment import DeploymentSync
+from hooks.sync.heartbeat import HeartbeatWriter
 from hooks.sync.history import HistoryWriter
 from hooks.sync.nodepool import NodePoolSync
 from hooks.sync.window_summaries import WindowSummaries
@@ -71,6 +72,7 @@ def build_hook_app(
     counted = count_calls(connection, metrics)
     api, drain_api = ApiClient(counted), DrainApiClient(counted)
     sync_nodepool, after_hook = NodePoolSync(settings, api.within, clock, metrics=metrics), None
+    sync_nodepool.heartbeat = HeartbeatWriter()
     if settings.history:
         history = HistoryWriter(
             partial(_history_clients, counted),

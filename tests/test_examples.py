@@ -11,7 +11,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from forecast.recommended import DRIFT_BUDGET
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from noderotation.commands.main import group
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 

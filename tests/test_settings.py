@@ -33,6 +33,7 @@ DEFAULTS = Settings(
     placeholder_annotations={},
     hook_timeout=timedelta(seconds=10),
     suspend=False,
+    budget_lease=timedelta(days=7),
     prometheus_url="",
     prometheus_credentials_dir=None,
     notify_urls_file=None,

@@ -1,6 +1,6 @@
 # If true, the chart installs the recommended set-up (docs/install.md). It then treats moveFirst.enabled,
-# drain.enabled and drain.protectLastReplica as true. If the cluster has no cert-manager, the chart generates the
-# webhook's certificate. For only a part of that set-up, leave this false and set those values.
+# manageBudgets.enabled, drain.enabled and drain.protectLastReplica as true. If the cluster has no cert-manager, the
+# chart generates the webhook's certificate. For only a part of that set-up, leave this false and set those values.
 recommended: false
 
 image:
@@ -44,6 +44,11 @@ policies: {}
 moveFirst:
   # If true, the hook server may evict Pods, which a RotationPolicy with `strategy: MoveFirst` needs
   # (docs/reference/security.md). The chart also grants this permission if one of the `policies` above has that strategy.
+  enabled: false
+
+manageBudgets:
+  # If true, the hook server may patch NodePools, which a RotationPolicy with `manageBudgets: true` needs
+  # (docs/reference/security.md). The chart also grants this permission if one of the `policies` above has that field.
   enabled: false
 
 # The Prometheus that runs the queries of a RotationPolicy's safety.holdWhile (docs/guides/on-call.md). If it needs

@@ -21,8 +21,8 @@ from forecast.model.node_limit import ConfinedPod, NodeLimit, fits_dynamic_pool,
 from forecast.model.nodes import is_disrupted, is_starting, without_surge_usage
 from forecast.model.provisioning import why_stranded
 from forecast.model.simulated_node import Assumptions, DriftReplacement, SimulatedNode, TimeRange
-from forecast.nodepool_budgets import drift_budgets_of
 from hooks import names
+from hooks.rotation.disruption.budgets import drift_budgets_of
 from hooks.rotation.model.durations import ALWAYS, NEVER, add_clamped
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -108,7 +108,7 @@ class _DriftingPool:
         self._evictions = karpenter.evictions
         self._pool = without_surge_usage(fleet.observation(pool, now)).pool
         self._lives = lives
-        self._budgets = drift_budgets_of(fleet.disruptions.get(pool.name))
+        self._budgets = drift_budgets_of(pool.disruption)
         policy = resolve_governance(fleet.policies, pool.labels).policy or DEFAULT_POLICY
         self._provisioning = karpenter.assumed.surge_time(policy)
         self._drain_time = partial(karpenter.assumed.drain_time, policy)

@@ -48,9 +48,7 @@ NO_POLICY: Final = (
     "No RotationPolicy selects the NodePool. Apply a RotationPolicy whose nodePoolSelector"
     " matches the NodePool's labels."
 )
-_NO_OBSTACLES: Final = frozenset(
-    {ObjectCode.DRIFT_OUTSIDE_WINDOWS, ObjectCode.DRIFTED_NODES_STAY, ObjectCode.RECREATE_UNNEEDED}
-)
+_NO_OBSTACLES: Final = frozenset({ObjectCode.DRIFTED_NODES_STAY, ObjectCode.RECREATE_UNNEEDED})
 """The findings about a NodePool's settings that delay no requested rotation."""
 
 

@@ -9,9 +9,10 @@ from typing import NamedTuple
 
 from forecast.model.fleet import Fleet
 from forecast.model.request import Request
-from forecast.nodepool_budgets import pauses_consolidation
 from forecast.wording import all_named
 from hooks.rotation.checks.drain_blockers import pods_to_drain
+from hooks.rotation.disruption.budgets import pauses_consolidation
+from hooks.rotation.disruption.protection import holds_back_consolidation
 from hooks.rotation.model.eviction import refusing_budgets
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import budgets_of
@@ -38,14 +39,17 @@ def _consolidation_warnings(fleet: Fleet, request: Request, now: datetime) -> It
         pool.name
         for pool in filter(None, map(fleet.pool, request.pools))
         if pool.urgent is not None and not pool.static
-        if not pauses_consolidation(fleet.disruptions.get(pool.name), now, pool.urgent.until)
+        if not pauses_consolidation(pool.disruption, now, pool.urgent.until)
+        if not holds_back_consolidation(
+            pool, resolve_governance(fleet.policies, pool.labels).policy, now
+        )
     ]
     if exposed:
         yield (
             f"Consolidation is not paused in {all_named('NodePool', exposed)}, so Karpenter can move the"
-            " Pods of healthy nodes to a new node before that node has been tested. To prevent that, add"
-            ' the NodePool disruption budget {nodes: "0", reasons: [Underutilized]} until the rotations'
-            " have ended."
+            " Pods of healthy nodes to a new node before that node has been tested. To prevent that, let"
+            " noderotation keep the disruption budgets (manageBudgets). Otherwise add the budget"
+            ' {nodes: "0", reasons: [Underutilized]} until the rotations have ended.'
         )
 
 

@@ -1,4 +1,4 @@
-"""Choose the NodePool disruption budgets that block Karpenter's drift and pause its consolidation."""
+"""Decide who keeps the disruption budgets of each NodePool, and choose those that the user has to write."""
 
 from __future__ import annotations
 
@@ -8,12 +8,16 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from forecast.consolidation_pause import can_pause, consolidation_pause
 from forecast.model.fleet import Fleet
-from forecast.nodepool_budgets import MAX_BUDGETS, Disruption
-from forecast.recommended import DRIFT_BUDGET
-from forecast.suggest.needs import Needs, disruption_of, is_usable
+from forecast.static_budgets import DRIFT_BLOCKS, static_pauses, without
+from forecast.suggest.drafts import Draft
+from forecast.suggest.needs import Needs, Request, is_active, is_usable
 from forecast.wording import named_pools
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
+from hooks.rotation.disruption.managed import obstacle_to_writing
+from hooks.rotation.disruption.protection import will_block_drift
+from hooks.rotation.model.disruption import MAX_BUDGETS, Disruption
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.policy import Policy
 
@@ -28,8 +32,9 @@ _PERMANENT: Final = (
     " windows, or add the disruption budgets that `noderotation check` prints and pay for"
     " underutilized nodes."
 )
-_OUTDATED: Final = (
-    "Remove the disruption budgets of {} that paused consolidation for the old windows."
+_REDUNDANT: Final = (
+    "Once noderotation keeps the disruption budgets of {}, remove those that you added for it. Yours"
+    " neither follow the windows nor end if noderotation stops. `suggest --apply` removes them."
 )
 
 
@@ -38,39 +43,81 @@ class Budgets:
     """The suggested disruption budgets of one NodePool."""
 
     disruption: Disruption
-    """The NodePool's settings, with its existing budgets followed by the added ones."""
+    """The NodePool's settings, with the budgets that the user has to write."""
+    is_managed: bool = False
+    """Whether the hook server adds all budgets that the NodePool needs."""
     adds_pause: bool = False
+    redundant: tuple[object, ...] = ()
+    """The user's budgets that the hook server's replace."""
     notes: tuple[str, ...] = ()
     """What the user has to decide, with ``{}`` in the place of the NodePools."""
 
 
-def budgets_of(needs: Needs, fleet: Fleet, now: datetime) -> Budgets:
-    """Return the budgets that go with the NodePool's suggested policy. No existing budget is changed."""
-    disruption = disruption_of(fleet, needs.pool.name)
+def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: datetime) -> Draft:
+    """Return the draft with ``manageBudgets``, if its NodePools need budgets and none is to stay as it is."""
+    policy = replace(draft.policy, manage_budgets=True)
+    if not request.may_manage_budgets or not is_active(policy, fleet):
+        return draft
+    if not (policy.rotate_drifted or policy.move_first):
+        return draft
+    for each in draft.members:
+        would_lose_drift = will_block_drift(each.changed, policy, now)
+        if each.is_skipped or (would_lose_drift and not each.changed.drift_is_held):
+            return draft
+    return Draft(policy, [replace(each, policy=policy) for each in draft.members])
+
+
+def budgets_of(needs: Needs, fleet: Fleet, request: Request, now: datetime) -> Budgets:
+    """Return the budgets that go with the NodePool's suggested policy."""
+    policy = needs.policy
+    if policy is not None and obstacle_to_writing(needs.changed, policy, now) is None:
+        return _managed(needs, policy, request, now)
+    disruption = needs.pool.disruption
     if needs.takes_over_drift:
         disruption = replace(disruption, budgets=(*disruption.budgets, dict(DRIFT_BUDGET)))
-    policy = needs.policy
     if policy is None or not _wants_pause(needs, policy, fleet, now):
         return Budgets(disruption)
-    pause = consolidation_pause(policy, needs.pool.termination_grace_period, disruption, now)
-    if pause is None:
+    grace = needs.pool.termination_grace_period
+    if consolidation_pause(policy, grace, disruption, now) is None:
         return Budgets(disruption)
-    if not pause.fits:
+    # The new pause takes the place of the one for the earlier windows.
+    outdated = static_pauses(needs.pool, filter(None, [needs.current]), now)
+    kept = replace(disruption, budgets=tuple(without(disruption.budgets, outdated)))
+    pause = consolidation_pause(policy, grace, kept, now)
+    if pause is None or not pause.fits:
         return Budgets(disruption, notes=(_FULL,))
     # Giving up consolidation costs money that the forecast cannot show, so the user must choose it.
     if pause.is_permanent:
         return Budgets(disruption, notes=(_PERMANENT,))
-    disruption = replace(disruption, budgets=(*disruption.budgets, *pause.budgets))
-    notes = []
-    if pause.weekly > _HALF_A_WEEK:
-        notes.append(
-            f"Consolidation of {{}} will be paused for {format_human_duration(pause.weekly)} a week, so"
-            " underutilized nodes run longer. Shorter windows cost less."
-        )
-    # A pause for the old windows looks like any other budget of the user, so it stays.
-    if pause.existing and needs.current and needs.current.windows != policy.windows:
-        notes.append(_OUTDATED)
-    return Budgets(disruption, adds_pause=True, notes=tuple(notes))
+    disruption = replace(kept, budgets=(*kept.budgets, *pause.budgets))
+    return Budgets(disruption, adds_pause=True, notes=_cost_notes(pause.weekly))
+
+
+def _managed(needs: Needs, policy: Policy, request: Request, now: datetime) -> Budgets:
+    pool = needs.changed
+    disruption = replace(pool.disruption, is_expected=True)
+    if needs.is_skipped or not is_usable(policy, pool, now):
+        return Budgets(disruption, is_managed=True)
+    redundant = static_pauses(pool, filter(None, (needs.current, policy)), now)
+    if will_block_drift(pool, policy, now):
+        redundant += (each for each in disruption.of_user if each in DRIFT_BLOCKS)
+    notes = (_REDUNDANT,) if redundant and not request.apply else ()
+    bare = replace(disruption, budgets=())
+    pause = consolidation_pause(policy, pool.termination_grace_period, bare, now)
+    is_new = needs.current is None or needs.current.windows != policy.windows
+    if is_new and can_pause(pool) and pause is not None and not pause.is_permanent:
+        notes = (*notes, *_cost_notes(pause.weekly))
+    return Budgets(disruption, is_managed=True, redundant=tuple(redundant), notes=notes)
+
+
+def _cost_notes(weekly: timedelta) -> tuple[str, ...]:
+    if weekly <= _HALF_A_WEEK:
+        return ()
+    note = (
+        f"Consolidation of {{}} will be paused for {format_human_duration(weekly)} a week, so"
+        " underutilized nodes run longer. Shorter windows cost less."
+    )
+    return (note,)
 
 
 def budget_notes(budgets: Mapping[str, Budgets]) -> Iterator[str]:
@@ -87,9 +134,7 @@ def _wants_pause(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -> b
     if needs.left_out in {"skipped", "retired"} or not can_pause(needs.pool):
         return False
     # Without rotations, the pause would only cost money.
-    if fleet.suspended or policy.suspend or policy.dry_run:
-        return False
-    if not is_usable(policy, needs.pool, now):
+    if not is_active(policy, fleet) or not is_usable(policy, needs.pool, now):
         return False
     # A new policy comes with the whole recommended set-up. An existing one needs the pause for its way back.
-    return needs.current is None or policy.move_first
+    return needs.current is None or policy.move_first or policy.manage_budgets

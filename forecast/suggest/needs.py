@@ -16,9 +16,10 @@ from forecast.model.nodes import without_surge_usage
 from forecast.model.other_pools import pools_taking_over
 from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.model.simulated_node import Assumptions, SimulatedNode
-from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, drift_budgets_of, parse_disruption
 from forecast.recommended import recommended_policy
 from forecast.suggest.successor_pools import can_be_emptied, with_successor_pools
+from hooks.rotation.disruption.budgets import drift_budgets_of
+from hooks.rotation.model.disruption import MAX_BUDGETS
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.observation import Observation
@@ -42,10 +43,29 @@ _OWN_NAME: Final = re.compile(rf"{NAME}(-recreate)?(-[0-9]+)?")
 
 
 @dataclass(frozen=True, slots=True)
+class Hours:
+    """The parts of a maintenance window that the user has given. None stands for a missing flag."""
+
+    timezone: str | None = None
+    days: frozenset[int] | None = None
+    start: int | None = None
+    end: int | None = None
+
+    def applied_to(self, window: Window) -> Window:
+        """Return the window with the given parts."""
+        return Window(
+            self.timezone or window.timezone,
+            self.days or window.days,
+            window.start if self.start is None else self.start,
+            self.end or window.end,
+        )
+
+
+@dataclass(frozen=True, slots=True)
 class Request:
     """What the user has asked for with flags. None stands for a flag that was not given."""
 
-    window: Window | None = None
+    hours: Hours | None = None
     recreate: Collection[str] = ()
     """The NodePools that the user knows to be unable to get an extra node."""
     max_age: timedelta | None = None
@@ -60,6 +80,8 @@ class Request:
     """Whether the changes are made at once, so that the installation stays as it is."""
     add_reserve: bool = False
     """Whether the user has asked to lengthen ``expireAfter``."""
+    may_manage_budgets: bool = True
+    """False if the changes are made at once, and the hook server may not patch NodePools."""
 
     @property
     def assumed(self) -> Assumptions:
@@ -67,11 +89,12 @@ class Request:
         return Assumptions(provisioning=self.provisioning, drain=self.drain)
 
     def windows_for(self, policy: Policy | None) -> tuple[Window, ...]:
-        """Return the hours that the user allows: those of the flags, of ``policy``, or the default ones."""
-        if self.window is not None:
-            return (self.window,)
+        """Return the windows of ``policy``, or else the default one, as the flags change them."""
         own = () if policy is None else tuple(window for window in policy.windows if window.days)
-        return own or (DEFAULT_WINDOW,)
+        windows = own or (DEFAULT_WINDOW,)
+        if self.hours is None:
+            return windows
+        return tuple(dict.fromkeys(map(self.hours.applied_to, windows)))
 
     def includes(self, pool: str) -> bool:
         """Return whether the user wants a policy for the NodePool."""
@@ -244,14 +267,13 @@ def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -
     This does not depend on whether a node is Drifted today, because the next image drifts them all.
     """
     pool = needs.pool
-    disruption = disruption_of(fleet, pool.name)
-    is_active = not (fleet.suspended or policy.suspend or policy.dry_run)
+    disruption = pool.disruption
     budgets = drift_budgets_of(disruption)
     is_scheduled = not pool.drift_is_held and budgets.allow_only(policy.windows, now)
-    if not is_active or (is_scheduled and not policy.rotate_drifted):
+    if not is_active(policy, fleet) or (is_scheduled and not policy.rotate_drifted):
         return replace(needs, policy=policy)
     # AWS does not support changes to a built-in NodePool.
-    can_block = len(disruption.budgets) < MAX_BUDGETS and not pool.built_in
+    can_block = len(disruption.of_user) < MAX_BUDGETS and not pool.built_in
     changed = replace(needs.changed, drift_is_held=pool.drift_is_held or can_block)
     was_covered = pool.drift_is_held and needs.current is not None and needs.current.rotate_drifted
     return replace(
@@ -262,9 +284,9 @@ def _covering_drift(needs: Needs, policy: Policy, fleet: Fleet, now: datetime) -
     )
 
 
-def disruption_of(fleet: Fleet, pool: str) -> Disruption:
-    """Return the NodePool's ``spec.disruption``, with Karpenter's defaults applied."""
-    return fleet.disruptions.get(pool) or parse_disruption(None)
+def is_active(policy: Policy, fleet: Fleet) -> bool:
+    """Return whether the policy starts rotations."""
+    return not (fleet.suspended or policy.suspend or policy.dry_run)
 
 
 def is_usable(policy: Policy, pool: Pool, now: datetime) -> bool:
@@ -295,7 +317,8 @@ def _first_policy(fleet: Fleet, governance: Governance, request: Request, now: d
     """Return the settings for a NodePool without a valid policy. Policies that conflict pass on theirs."""
     tied = [p for p in fleet.policies if isinstance(p, Policy) and p.name in governance.names]
     if not tied:
-        return recommended_policy(request.windows_for(None), now)
+        # Who keeps the budgets is decided last, for all NodePools of a policy together.
+        return replace(recommended_policy(request.windows_for(None), now), manage_budgets=False)
     exclusions = tuple(dict.fromkeys(each for policy in tied for each in policy.exclusions))
     return replace(tied[0], name="", exclusions=exclusions)
 

@@ -12,13 +12,14 @@ from functools import partial
 from typing import Final
 
 from forecast.model.fleet import Fleet
-from forecast.nodepool_budgets import DRIFTED, MAX_BUDGETS, budget_for, without_drift_block
 from forecast.suggest.budgets import Budgets
 from forecast.suggest.grace_period import offers_grace_period
-from forecast.suggest.needs import GIB, Needs, Request, disruption_of, longer_expire_after
+from forecast.suggest.needs import GIB, Needs, Request, longer_expire_after
 from forecast.suggest.selectors import POLICY_LABEL
 from hooks import names
+from hooks.rotation.disruption.budgets import budget_for, without_drift_block
 from hooks.rotation.model.codes import Code
+from hooks.rotation.model.disruption import DRIFTED, MAX_BUDGETS
 from hooks.rotation.model.durations import format_human_duration, format_manifest_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
 from hooks.rotation.model.quantity import format_quantity
@@ -51,6 +52,8 @@ class PoolChange:
     pools: tuple[str, ...] = ()
     required: bool = True
     """Whether the suggested policies rely on the change."""
+    follows_policies: bool = False
+    """Whether a required change is safe only once the hook server has blocked Karpenter's drift."""
     drifts: bool = False
     """Whether the change alters the template, so that the existing nodes become Drifted."""
     label: str = ""
@@ -90,7 +93,7 @@ def pool_changes(
     """
     kinds = (
         partial(_add_budgets, budgets=budgets),
-        _raise_limits,
+        partial(_raise_limits, budgets=budgets),
         _label,
         _limit_drains,
         partial(_add_reserve, request=request, now=now),
@@ -108,7 +111,7 @@ def pool_changes(
 
 def _add_budgets(needs: Needs, _: Fleet, *, budgets: Mapping[str, Budgets]) -> PoolChange | None:
     own = budgets[needs.pool.name]
-    if not (needs.takes_over_drift or own.adds_pause):
+    if own.is_managed or not (needs.takes_over_drift or own.adds_pause):
         return None
     # A merge patch replaces the whole list, so one patch has all budgets.
     patch = {"spec": {"disruption": {"budgets": list(own.disruption.budgets)}}}
@@ -117,7 +120,9 @@ def _add_budgets(needs: Needs, _: Fleet, *, budgets: Mapping[str, Budgets]) -> P
     return PoolChange(BLOCK_AND_PAUSE if needs.takes_over_drift else PAUSE, patch)
 
 
-def _raise_limits(needs: Needs, changed: Fleet) -> PoolChange | None:
+def _raise_limits(
+    needs: Needs, changed: Fleet, *, budgets: Mapping[str, Budgets]
+) -> PoolChange | None:
     limits = {
         name: f"{amount // GIB}Gi" if amount >= GIB else format_quantity(amount)
         for name, amount in changed.node_pools[needs.pool.name].limits.items()
@@ -125,9 +130,14 @@ def _raise_limits(needs: Needs, changed: Fleet) -> PoolChange | None:
     }
     if not limits:
         return None
-    return PoolChange(
-        "Raise the limits, so that they allow a new node", {"spec": {"limits": limits}}
-    )
+    purpose = "Raise the limits, so that they allow a new node"
+    patch = {"spec": {"limits": limits}}
+    if needs.takes_over_drift and budgets[needs.pool.name].is_managed:
+        purpose += (
+            ". Wait until `noderotation status` no longer says that a NodePool is not protected"
+        )
+        return PoolChange(purpose, patch, follows_policies=True)
+    return PoolChange(purpose, patch)
 
 
 def _label(needs: Needs, changed: Fleet) -> PoolChange | None:
@@ -180,7 +190,7 @@ def _retire(needs: Needs, changed: Fleet, *, request: Request, now: datetime) ->
         return None
     # Karpenter drains a node only when the new one is Ready, so it must stop before the window ends.
     pauses = pauses_between(request.windows_for(needs.current), DEFAULT_POLICY.ready_timeout, now)
-    budgets = list(without_drift_block(disruption_of(changed, needs.pool.name).budgets))
+    budgets = list(without_drift_block(changed.node_pools[needs.pool.name].disruption.of_user))
     budgets += (each for pause in pauses if (each := budget_for(pause, DRIFTED)) not in budgets)
     if ALWAYS in pauses or len(budgets) > MAX_BUDGETS:
         return None

@@ -110,7 +110,7 @@ def _stranded_pod_advice(fleet: Fleet, pool: str) -> str:
 def _left_out(fleet: Fleet, needs: Needs, request: Request) -> Iterator[Problem]:
     pool = needs.pool
     current = needs.current
-    has_new_hours = current and request.window and current.windows != (request.window,)
+    has_new_hours = current and request.hours and current.windows != request.windows_for(current)
     is_refused = has_new_hours or (current and pool.name in request.recreate)
     outcome: Outcome = "unchanged" if is_refused else "notRotated"
     if needs.left_out == "retired":

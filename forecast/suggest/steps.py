@@ -37,13 +37,14 @@ def steps_of(changes: Sequence[PoolChange], install: Step | None, *, applies: bo
 
     The optional changes drift nodes, so they wait until drift is blocked and a policy rotates those nodes.
     """
-    steps = _pool_steps(change for change in changes if change.required)
+    first = [each for each in changes if each.required and not each.follows_policies]
+    steps = _pool_steps(first)
     if install is not None:
         steps.append(install)
     if applies:
         command = f"kubectl apply -f {POLICY_FILE}"
         steps.append(Step("applyPolicies", "Apply the policies", (command,)))
-    return steps + _pool_steps(change for change in changes if not change.required)
+    return steps + _pool_steps(change for change in changes if change not in first)
 
 
 def install_step(release: Release | None) -> Step:
@@ -51,9 +52,21 @@ def install_step(release: Release | None) -> Step:
     values: dict[str, object] = {"recommended": True, **CHART_VALUES}
     if release is None:
         return Step("install", "Install noderotation", (INSTALL_COMMAND,), helm_values=values)
-    flags = "recommended=true"
     message = "Turn on the recommended set-up, unless you have done so"
-    if command := release.upgrade_command(flags):
+    return _upgrade_step(release, message, "recommended=true", values)
+
+
+def permission_step(release: Release | None) -> Step:
+    """Return the step that lets an existing installation keep the disruption budgets."""
+    message = "Allow the hook server to patch NodePools, unless you have done so"
+    values: dict[str, object] = {"manageBudgets.enabled": True}
+    return _upgrade_step(release, message, "manageBudgets.enabled=true", values)
+
+
+def _upgrade_step(
+    release: Release | None, message: str, flags: str, values: Mapping[str, object]
+) -> Step:
+    if release is not None and (command := release.upgrade_command(flags)):
         return Step("install", message, (command,), helm_values=values)
     return Step("install", f"{message}. Its chart value is {flags}", helm_values=values)
 

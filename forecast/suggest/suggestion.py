@@ -19,7 +19,7 @@ from forecast.model.scaled_budgets import scaled_budgets
 from forecast.model.simulated_node import Assumptions
 from forecast.node_life import WORTHWHILE_SAVING, node_life_of
 from forecast.snapshot import Snapshot
-from forecast.suggest.budgets import Budgets, budget_notes, budgets_of
+from forecast.suggest.budgets import Budgets, budget_notes, budgets_of, with_managed_budgets
 from forecast.suggest.comparison import (
     PoolForecast,
     compare_with_today,
@@ -38,10 +38,12 @@ from forecast.suggest.needs import (
 from forecast.suggest.pool_changes import PoolChange, pool_changes
 from forecast.suggest.problems import Problem, find_problems
 from forecast.suggest.runs import SHORTEST_SPAN
-from forecast.suggest.steps import Step, install_step, steps_of
+from forecast.suggest.steps import Step, install_step, permission_step, steps_of
 from forecast.suggest.tuning import pessimistic, tune
 from forecast.wording import counted, named_pools
+from hooks.rotation.disruption.protection import Gap
 from hooks.rotation.model.durations import format_manifest_duration
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.max_age import lowered_max_age
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import allows_only_reserved_capacity, is_retired
@@ -84,6 +86,9 @@ class Suggestion:
     """The cluster as it is."""
     failed: Sequence[FailedNode]
     """The nodes whose last attempt has failed. The forecast assumes that a retry succeeds."""
+    budgets: Mapping[str, Budgets]
+    gaps: Mapping[str, Gap]
+    """Why NodePools are not protected even with the policies and the required changes, by name."""
 
     @property
     def span(self) -> timedelta:
@@ -136,7 +141,11 @@ def suggest(
         progress("Testing the policies")
         drafts = draft_policies(needs, fleet.policies, now)
         drafts = [d for d in drafts if not all(each.is_skipped for each in d.members)]
-        budgets = {each.pool.name: budgets_of(each, fleet, now) for each in needs}
+        is_strengthened = needs != mildest
+        drafts = [with_managed_budgets(draft, fleet, request, now) for draft in drafts]
+        members = {each.pool.name: each for draft in drafts for each in draft.members}
+        needs = [members.get(each.pool.name, each) for each in needs]
+        budgets = {each.pool.name: budgets_of(each, fleet, request, now) for each in needs}
         applied = _applied(base, needs, drafts, budgets)
         after = today
         if any(each.is_changed for each in needs):
@@ -161,7 +170,9 @@ def suggest(
         request,
         drafts,
         changes,
-        steps_of(changes, install_step(cluster.release) if installs else None, applies=applies),
+        steps_of(
+            changes, _install_step(cluster, drafts, request, installs=installs), applies=applies
+        ),
         find_problems(
             fleet, needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request
         ),
@@ -186,12 +197,25 @@ def suggest(
         list(
             _describe_drift([each for each in needs if each.pool.name in spans], before, after, now)
         ),
-        needs != mildest,
+        is_strengthened,
         compare_with_today((active, applied.fleet), alone, today, after),
         alone.assumed.span,
         cluster,
         [node for name in spans for node in after[name].failed],
+        {name: each for name, each in budgets.items() if request.includes(name)},
+        {name: gap for name, gap in checked.gaps.items() if request.includes(name)},
     )
+
+
+def _install_step(
+    cluster: Snapshot, drafts: Sequence[Draft], request: Request, *, installs: bool
+) -> Step | None:
+    if installs:
+        return install_step(cluster.release)
+    had_permission = any(isinstance(e, Policy) and e.manage_budgets for e in cluster.fleet.policies)
+    if request.apply or had_permission or not any(each.policy.manage_budgets for each in drafts):
+        return None
+    return permission_step(cluster.release)
 
 
 def _applied(
@@ -204,16 +228,17 @@ def _applied(
     printed = {draft.policy.name: draft.policy for draft in drafts}
     by_name = {policy.name: policy for policy in cluster.fleet.policies} | printed
     policies = tuple(by_name[name] for name in sorted(by_name))
-    pools = {pool.name: pool for pool in changed_pools(needs, drafts)}
-    disruptions = {name: budgets[name].disruption for name in pools}
+    pools = {
+        pool.name: replace(pool, disruption=budgets[pool.name].disruption)
+        for pool in changed_pools(needs, drafts)
+    }
     inputs = replace(
         cluster.inputs,
         policies=policies,
         pools=tuple(pools.values()),
-        disruptions=tuple(disruptions.values()),
         policy_warnings=tuple(w for w in cluster.inputs.policy_warnings if w[0] not in printed),
     )
-    fleet = replace(cluster.fleet, policies=policies, node_pools=pools, disruptions=disruptions)
+    fleet = replace(cluster.fleet, policies=policies, node_pools=pools)
     return replace(cluster, fleet=fleet, inputs=inputs)
 
 
@@ -291,6 +316,9 @@ def _pool_notes(needs: Sequence[Needs], request: Request) -> Iterator[str]:
         " sooner, use `noderotation rotate`.": [e for e, _ in new if is_retired(e.pool)],
         "Consider strategy: MoveFirst for {}. It can go back if Pods fail on a new node.": [
             e for e, policy in new if not (policy.move_first or policy.recreate)
+        ],
+        "Consider drift.repairOutsideWindows for {}. Pinning a good image then ends an outage.": [
+            e for e, policy in new if policy.rotate_drifted and not policy.repairs_outside_windows
         ],
         "Only reserved capacity is allowed in {}. If no reserved instance is spare, use --recreate.": [
             e for e, policy in new if not policy.recreate and allows_only_reserved_capacity(e.pool)

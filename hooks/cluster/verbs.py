@@ -23,6 +23,7 @@ from hooks.cluster.resources import (
     NODEPOOLS,
     NODES,
     PODS,
+    ROTATIONPOLICIES,
     Resource,
     escape_field_value,
     event_resource_of,
@@ -34,6 +35,7 @@ EVENT_TIMEOUT: Final = 1.0
 _DRY_RUN: Final = {"dryRun": "All"}
 _EVICTIONS: Final = replace(PODS, plural="pods/eviction")
 """The resource under which evictions are counted."""
+_POLICY_STATUS: Final = replace(ROTATIONPOLICIES, plural="rotationpolicies/status")
 
 
 class TimedApi(Protocol):
@@ -96,6 +98,12 @@ class Api(TimedApi, Protocol):
 
         Raise NotFound if the NodeClaim does not exist, and Conflict if a ``test`` operation fails.
         """
+
+    def patch_nodepool(self, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to a NodePool and return it. Raise Conflict if a ``test`` operation fails."""
+
+    def patch_policy_status(self, name: str, ops: Sequence[Json]) -> Json:
+        """Apply a JSON Patch to the status of a RotationPolicy, and return the policy."""
 
     def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
         """Apply a JSON Patch to a Node and return the patched Node. A dry run stores nothing.
@@ -221,6 +229,17 @@ class ApiClient(BaseClient, Api):
     def patch_nodeclaim(self, name: str, ops: Sequence[Json]) -> Json:
         with self.connection.count("patch", NODECLAIMS):
             return self.connection.patch(NODECLAIMS.object_path(name), ops)
+
+    @override
+    def patch_nodepool(self, name: str, ops: Sequence[Json]) -> Json:
+        with self.connection.count("patch", NODEPOOLS):
+            return self.connection.patch(NODEPOOLS.object_path(name), ops)
+
+    @override
+    def patch_policy_status(self, name: str, ops: Sequence[Json]) -> Json:
+        with self.connection.count("patch", _POLICY_STATUS):
+            path = f"{ROTATIONPOLICIES.object_path(name)}/status"
+            return self.connection.patch(path, ops, ask=False)
 
     @override
     def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:

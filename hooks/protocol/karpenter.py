@@ -32,9 +32,9 @@ from hooks.protocol.common_fields import (
     require_timestamp,
     transition_time,
 )
+from hooks.protocol.disruption import disruption_from
 from hooks.protocol.karpenter_shapes import (
     ClaimDetails,
-    DisruptionBudget,
     PoolShape,
     PoolStatus,
     Template,
@@ -43,6 +43,8 @@ from hooks.protocol.karpenter_shapes import (
 from hooks.protocol.lanes import parse_lanes
 from hooks.protocol.records import parse_record, valid_record
 from hooks.protocol.validation import from_object
+from hooks.rotation.disruption.budgets import blocks_drift
+from hooks.rotation.model.disruption import BudgetPurpose, Disruption
 from hooks.rotation.model.durations import parse_karpenter_duration, parse_timestamp
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
@@ -78,9 +80,8 @@ _NODES: Final = "nodes"
 _IN: Final = "In"
 _AUTO_MODE_GROUP: Final = "eks.amazonaws.com"
 """The API group of the NodeClasses of EKS Auto Mode."""
-_BUILT_IN_NODEPOOLS: Final = frozenset({"general-purpose", "system"})
-"""The names of the NodePools that EKS Auto Mode creates itself."""
 _MANAGED_BY: Final = ("app.kubernetes.io/managed-by", "eks")
+"""The label of the NodePools that EKS Auto Mode creates itself. A user's NodePool can have the same name."""
 _KARPENTER_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType({"expireAfter": "720h"})
 """The defaults that Karpenter's CRD sets in a NodePool's ``spec.template.spec``."""
 _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
@@ -261,6 +262,12 @@ def pool_from(shape: PoolShape) -> Pool:
         meta.get("every_annotation") or {},
     )
     registered_since = parse_timestamp(annotations.get("registered_since"))
+    disruption = disruption_from(
+        spec.get("disruption"),
+        every_annotation,
+        meta.get("managedFields"),
+        is_stored=bool(meta.get("uid")),
+    )
     return Pool(
         name=meta["name"],
         uid=meta.get("uid") or "",
@@ -296,8 +303,7 @@ def pool_from(shape: PoolShape) -> Pool:
         replicas=spec.get("replicas") or 0,
         weight=spec.get("weight") or 0,
         auto_mode=auto_mode,
-        built_in=auto_mode
-        and (meta["name"] in _BUILT_IN_NODEPOOLS or _MANAGED_BY in labels.items()),
+        built_in=auto_mode and _MANAGED_BY in labels.items(),
         nodes_opt_out=_has_do_not_disrupt(template),
         expire_after=_template_duration("expireAfter", template_spec, defaults),
         termination_grace_period=_template_duration(
@@ -312,7 +318,8 @@ def pool_from(shape: PoolShape) -> Pool:
         not_registering_since=transition_time(
             _registration_failures(status), _REGISTRATION_HEALTHY
         ),
-        drift_is_held=any(map(_blocks_drift, (spec.get("disruption") or {}).get("budgets") or ())),
+        disruption=disruption,
+        drift_is_held=_is_drift_held(disruption),
         # No field tells Karpenter 1.4 from 1.5. The nearest sign is `status.nodes`, which came with 1.8.
         rejects_hostname_preference=bool(status.get("conditions")) and not status.get("nodes"),
     )
@@ -324,12 +331,11 @@ def _invalid_records(annotations: Mapping[str, object]) -> Iterator[tuple[str, s
             yield key, str(annotations[key])
 
 
-def _blocks_drift(budget: DisruptionBudget) -> bool:
-    """Return whether a NodePool disruption budget stops Karpenter from ever replacing drifted nodes."""
-    # Karpenter applies a budget without `reasons` to every reason, and one with an empty list to none.
-    reasons = budget.get("reasons")
-    always_applies = not budget.get("schedule") and (reasons is None or _DRIFTED in reasons)
-    return always_applies and str(budget.get("nodes")) in {"0", "0%"}
+def _is_drift_held(disruption: Disruption) -> bool:
+    if any(map(blocks_drift, disruption.budgets)):
+        return True
+    is_renewed = not (disruption.refusal or disruption.listed_by)
+    return is_renewed and disruption.own_for(BudgetPurpose.DRIFT) is not None
 
 
 def _has_do_not_disrupt(template: Template) -> bool:

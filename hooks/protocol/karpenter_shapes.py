@@ -8,7 +8,7 @@ For example, ``noderotation.io/due-before`` becomes ``due_before``.
 
 from typing import Annotated, Any, NotRequired
 
-from pydantic import Field, OnErrorOmit, StrictInt
+from pydantic import Field, StrictInt
 from typing_extensions import TypedDict
 
 from hooks import names
@@ -84,6 +84,7 @@ class PoolMeta(TypedDict):
     annotations: NotRequired[PoolAnnotations | None]
     every_annotation: NotRequired[Annotated[Any, Field(alias="annotations")]]
     """All annotations of the NodePool, unfiltered. The lanes are parsed from these."""
+    managedFields: NotRequired[object]
 
 
 class TemplateAnnotations(TypedDict, total=False):
@@ -122,20 +123,6 @@ class Template(TypedDict, total=False):
     spec: TemplateSpec | None
 
 
-class DisruptionBudget(TypedDict, total=False):
-    """A NodePool disruption budget: how many nodes Karpenter may disrupt at once, when and why."""
-
-    nodes: object
-    reasons: list[str] | None
-    schedule: str | None
-
-
-class Disruption(TypedDict, total=False):
-    """The ``spec.disruption`` of a NodePool, which limits Karpenter's own voluntary disruptions."""
-
-    budgets: list[DisruptionBudget] | None
-
-
 class PoolSpec(TypedDict, total=False):
     """The ``spec`` of a NodePool."""
 
@@ -143,7 +130,7 @@ class PoolSpec(TypedDict, total=False):
     weight: StrictInt | None
     limits: Quantities | None
     template: Template | None
-    disruption: OnErrorOmit[Disruption]
+    disruption: object
 
 
 class PoolStatus(TypedDict, total=False):

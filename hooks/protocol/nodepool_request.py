@@ -22,6 +22,7 @@ from hooks.protocol.common_fields import Name
 from hooks.protocol.core import node_from, pod_from
 from hooks.protocol.core_shapes import NodeShape, PodShape
 from hooks.protocol.errors import ShapeError
+from hooks.protocol.heartbeat import Heartbeat, StatusShape, latest_heartbeat
 from hooks.protocol.karpenter import claim_from, pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
 from hooks.protocol.policy import PolicyShape, policy_from
@@ -47,6 +48,7 @@ class SyncRequest:
     claims: tuple[Claim, ...]
     nodes: tuple[Node, ...]
     placeholders: tuple[Pod, ...]
+    heartbeat: Heartbeat | None = None
 
 
 class Attachments(TypedDict):
@@ -66,6 +68,8 @@ class Related(TypedDict):
     """
 
     policies: Annotated[dict[str, PolicyShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
+    statuses: Annotated[dict[str, StatusShape] | None, Field(alias=names.ROTATIONPOLICY_GROUP)]
+    """The policies again. Their status changes every minute, and must not be a part of their cache key."""
     claims: Annotated[dict[str, ClaimShape] | None, Field(alias=names.NODECLAIM_GROUP)]
     nodes: Annotated[dict[str, NodeShape] | None, Field(alias=names.NODE_GROUP)]
 
@@ -128,6 +132,7 @@ def parse_sync(body: bytes) -> SyncRequest:
         placeholders=parse_object_map(
             f"attachments.{names.POD_GROUP}", pod_from, shape["attachments"]["pods"]
         ),
+        heartbeat=latest_heartbeat(related["statuses"] or {}),
     )
 
 

@@ -11,6 +11,7 @@ Recorded requests are in tests/fixtures/metacontroller/policy-status.jsonl.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated, Final, NotRequired
@@ -20,6 +21,7 @@ from typing_extensions import TypedDict
 
 from hooks import names
 from hooks.protocol.common_fields import READY
+from hooks.protocol.heartbeat import last_sync_of
 from hooks.protocol.karpenter import pool_from
 from hooks.protocol.karpenter_shapes import PoolShape
 from hooks.protocol.nodepool_request import parse_object_map
@@ -30,7 +32,7 @@ from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import InvalidPolicy, Policy
 from hooks.rotation.model.selectors import Selector
 from hooks.rotation.reports.ready_condition import PreviousCondition
-from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED
+from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,10 +49,10 @@ class PolicyRequest:
     pools: tuple[Pool, ...]
     current_ready: PreviousCondition | None
     """The Ready condition in the policy's current status, or None if it is absent or invalid."""
-    current_halted: PreviousCondition | None
-    """The Halted condition in the policy's current status, or None if it is absent or invalid."""
-    current_returned: PreviousCondition | None
-    """The Returned condition in the policy's current status, or None if it is absent or invalid."""
+    current_troubles: Mapping[str, PreviousCondition]
+    """The valid Halted, Returned and Unprotected conditions in the policy's current status, by type."""
+    last_sync: datetime | None = None
+    """The heartbeat in the policy's current status, or None if this policy does not carry it."""
 
 
 class StatusCondition(TypedDict):
@@ -75,6 +77,7 @@ class ParentShape(PolicyShape):
     """
 
     status: NotRequired[OnErrorOmit[ParentStatus]]
+    raw_status: NotRequired[Annotated[object, Field(alias="status")]]
 
 
 class PolicyRelated(TypedDict):
@@ -128,8 +131,12 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
         policies=tuple(sorted([*others, policy], key=lambda item: item.name)),
         pools=tuple(sorted(pools, key=lambda pool: pool.name)),
         current_ready=_previous_condition(status, READY),
-        current_halted=_previous_condition(status, HALTED),
-        current_returned=_previous_condition(status, RETURNED),
+        current_troubles={
+            kind: condition
+            for kind in (HALTED, RETURNED, UNPROTECTED)
+            if (condition := _previous_condition(status, kind))
+        },
+        last_sync=last_sync_of(shape["parent"].get("raw_status")),
     )
 
 

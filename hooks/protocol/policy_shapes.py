@@ -331,6 +331,7 @@ class PolicySpec(PolicyModel):
     dry_run: bool = Field(default=False, alias="dryRun")
     rotate_drifted: bool | None = Field(default=None, alias="rotateDrifted")
     drift: DriftSpec | None = None
+    manage_budgets: bool | None = Field(default=None, alias="manageBudgets")
     rotate_ahead: bool | None = Field(default=None, alias="rotateAhead")
     strategy: Literal["Surge", "MoveFirst", "Recreate"] | None = None
     surge: Surge = Field(default_factory=Surge.model_construct)

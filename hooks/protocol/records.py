@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 from pydantic import ValidationError
 
 from hooks.protocol.validation import adapter_for
+from hooks.rotation.model.disruption import ManagedBudgets
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
 from hooks.rotation.model.moves import MoveState, Returns
@@ -44,6 +45,7 @@ Record = TypeVar(
     Returns,
     UrgentRequest,
     Repairs,
+    ManagedBudgets,
 )
 
 STORED_YEARS: Final = range(1970, 9000)

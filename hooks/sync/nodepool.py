@@ -36,8 +36,10 @@ from hooks.rotation.state.annotations import merge_lane_changes
 from hooks.rotation.state.lanes import lanes_to_sync
 from hooks.rotation.steps.refusal import is_essential, respond_to_refusals
 from hooks.settings import Settings
+from hooks.sync.budgets import BudgetKeeper
 from hooks.sync.deciding import decide_lane, stop_remaining_lanes, with_other_pools
 from hooks.sync.examined import ExaminedCache
+from hooks.sync.heartbeat import HeartbeatWriter
 from hooks.sync.hold_queries import HoldQueries
 from hooks.sync.notices import with_present
 from hooks.sync.observe import observe_request
@@ -70,6 +72,7 @@ class NodePoolSync:
     on_sync: Callable[[Observation, Sequence[Decision]], None] = lambda _obs, _decisions: None
     """Receives each request with the decisions that were applied, even if the sync then fails."""
     notifier: Notifier | None = None
+    heartbeat: HeartbeatWriter | None = None
     resumes: Resumes = field(default_factory=Resumes)
 
     def __call__(self, body: bytes, *, deadline: float, request_id: str = "") -> bytes:
@@ -84,13 +87,21 @@ class NodePoolSync:
         try:
             if self.superseded.is_superseded(obs.pool, api):
                 return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
-            decisions = self._sync_lanes(
+            budgets = BudgetKeeper(api, obs, self.settings.budget_lease).keep()
+            # Metacontroller would drop this response because of the patch, which causes the next sync.
+            if budgets.is_patched:
+                return render(*(stop(lane, Reason.STATE_CHANGED) for lane in lanes))
+            *earlier, last = self._sync_lanes(
                 lanes, api, request_id, HoldQueries(self.settings, deadline)
             )
+            last = replace(last, annotations={**last.annotations, **budgets.annotations})
+            decisions = [*earlier, last]
         finally:
             self.on_sync(obs, decisions)
         self.superseded.remember(obs.pool, decisions)
         self._emit_events_for_notifications(obs, api)
+        if self.heartbeat is not None:
+            self.heartbeat.renew(request.heartbeat, api, obs.now)
         return render(*decisions)
 
     def _emit_events_for_notifications(self, obs: Observation, api: Api) -> None:

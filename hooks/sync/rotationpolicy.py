@@ -14,14 +14,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from hooks import names
 from hooks.protocol.common_fields import READY
 from hooks.protocol.policy_request import PolicyRequest, parse_policy_sync
 from hooks.rotation.model.durations import format_go_duration, format_timestamp
-from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.ready_condition import CONDITION_TRUE
 from hooks.rotation.reports.status import PolicyStatus, PoolStatus, status_of
-from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED
+from hooks.rotation.reports.trouble_conditions import HALTED, RETURNED, UNPROTECTED
 from hooks.sync.nodepool import to_seconds
 
 
@@ -45,19 +43,22 @@ def sync(
         request.current_ready,
         now,
         suspended=suspended,
-        shown_halted=request.current_halted,
-        shown_returned=request.current_returned,
+        troubles=request.current_troubles,
     )
     if summarize is not None and (delay := summarize(request, now)):
         status = replace(status, resync_after=min(status.resync_after, delay))
-    return render(status)
+    return render(status, request.last_sync)
 
 
-def render(status: PolicyStatus) -> bytes:
-    """Return the RotationPolicy sync response for a status as JSON. Equal statuses give identical bytes."""
+def render(status: PolicyStatus, last_sync: datetime | None = None) -> bytes:
+    """Return the RotationPolicy sync response for a status as JSON. Equal statuses give identical bytes.
+
+    The response replaces the whole status, so it repeats ``last_sync``, which the NodePool syncs write.
+    """
     response: dict[str, object] = {
         "status": _without_none(
             observedGeneration=status.generation,
+            lastSyncAt=_format_optional_time(last_sync),
             matchedNodePools=status.matched,
             rotatingNodePools=status.rotating,
             windowOpen=status.window_open,
@@ -76,13 +77,14 @@ def _conditions(status: PolicyStatus) -> list[dict[str, str]]:
     ready = status.ready
     # Ready stays first, because users read it as `.status.conditions[0]`.
     conditions = [_condition(READY, ready.status, ready.reason.value, ready.message, ready.since)]
-    for kind, reason, trouble in (
-        (HALTED, names.VERIFICATION_HAS_FAILED, status.halted),
-        (RETURNED, Reason.MOVE_RETURNED.value, status.returned),
+    for kind, trouble in (
+        (HALTED, status.halted),
+        (RETURNED, status.returned),
+        (UNPROTECTED, status.unprotected),
     ):
         if trouble is not None:
             conditions.append(
-                _condition(kind, CONDITION_TRUE, reason, trouble.message, trouble.since)
+                _condition(kind, CONDITION_TRUE, trouble.reason, trouble.message, trouble.since)
             )
     return conditions
 

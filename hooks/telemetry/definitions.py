@@ -128,6 +128,9 @@ SOAKING_MOVES: Final = _gauge(
 MOVE_NOT_PERMITTED: Final = _gauge(
     "move_not_permitted", "1 while MoveFirst lacks the permission to evict Pods or taint Nodes."
 )
+UNPROTECTED: Final = _gauge(
+    "unprotected", "1 while the NodePool lacks disruption budgets that its policy relies on."
+)
 LONG_HOLD: Final = _gauge(
     "long_hold", "1 while a hold has lasted for a whole maintenance window, or for a day."
 )
@@ -292,6 +295,7 @@ POOL_GAUGES: Final = (
     OLDEST_NODE_AGE,
     SOAKING_MOVES,
     MOVE_NOT_PERMITTED,
+    UNPROTECTED,
     LONG_HOLD,
     HALT_URGENT,
 )

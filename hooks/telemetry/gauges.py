@@ -58,6 +58,7 @@ def gauge_values_of(figures: PoolGauges) -> dict[Metric, float]:
         definitions.OLDEST_NODE_AGE: figures.oldest_age.total_seconds(),
         definitions.SOAKING_MOVES: figures.soaking_moves,
         definitions.MOVE_NOT_PERMITTED: figures.move_not_permitted,
+        definitions.UNPROTECTED: figures.unprotected,
         definitions.LONG_HOLD: figures.long_hold,
         definitions.HALT_URGENT: figures.halt_urgent,
     }

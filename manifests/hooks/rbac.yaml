@@ -25,8 +25,8 @@ metadata:
 rules:
   # The hook server gets a NodePool during its startup check, and to confirm that a rotation is still active
   # before acting on it. The hook server lists NodePools for the cleanup at startup, and to see which
-  # workloads the rotations of other NodePools are moving. No patch is needed, because Metacontroller writes
-  # the NodePool annotations.
+  # workloads the rotations of other NodePools are moving. Metacontroller writes the NodePool
+  # annotations. The permission to patch the disruption budgets is in overlays/manage-budgets.
   - apiGroups: [karpenter.sh]
     resources: [nodepools]
     verbs: [get, list]
@@ -113,12 +113,12 @@ rules:
     resourceNames: [graceful-drain]
     verbs: [get]
   # At startup, the hook server finds the policy of each closed node and of each rotation in progress.
-  # It also confirms the policy before each write of a move.
+  # It also confirms the policy before each write of a move, and before each patch of a NodePool.
   - apiGroups: [noderotation.io]
     resources: [rotationpolicies]
     verbs: [list]
   # At startup, the hook server sets status.syncRequestedAt, so that Metacontroller continues the rotations at
-  # once. The hook server cannot change a policy's spec.
+  # once. It sets status.lastSyncAt once a minute. The hook server cannot change a policy's spec.
   - apiGroups: [noderotation.io]
     resources: [rotationpolicies/status]
     verbs: [get, patch]

@@ -7,10 +7,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from forecast.ownership import manager_of
+from forecast.ownership import manager_of, manager_of_fields
 from hooks import names
 from hooks.cluster.resources import NODEPOOLS, ROTATIONPOLICIES, Resource
 from hooks.cluster.responses import Json
+from hooks.protocol.disruption import parse_disruption
 from noderotation.inputs.merging import patched
 from noderotation.output.compact_yaml import yaml_line, yaml_lines
 
@@ -44,7 +45,12 @@ class Edit:
     @property
     def manager(self) -> str:
         """The tool that would revert this edit, or ""."""
-        return "" if self.before is None else manager_of(self.before)
+        if self.before is None:
+            return ""
+        # A policy from Git must stay equal to its manifest, even in the fields that the manifest omits.
+        if self.is_policy:
+            return manager_of(self.before)
+        return manager_of_fields(self.before, self.patch)
 
     def diff(self) -> list[str]:
         """Return the changed fields as YAML, with "-" before each old line and "+" before each new one."""
@@ -58,6 +64,14 @@ class Edit:
             return ["delete", self.kind.lower(), self.name, "--ignore-not-found"]
         patch = json.dumps(_reversed(self.before, self.patch), separators=(",", ":"))
         return ["patch", self.kind.lower(), self.name, "--type=merge", "-p", patch]
+
+
+def as_written_by_user(stored: Mapping[str, Any]) -> Json:
+    """Return a NodePool without the hook server's disruption budgets, which change by themselves."""
+    disruption = parse_disruption(stored)
+    if not disruption.own:
+        return dict(stored)
+    return patched(dict(stored), {"spec": {"disruption": {"budgets": list(disruption.of_user)}}})
 
 
 def _changed_fields(stored: Mapping[str, Any], patch: Json) -> Iterator[tuple[str, Any, Any]]:

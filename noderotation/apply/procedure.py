@@ -10,6 +10,7 @@ from typing import Final
 
 import click
 
+from forecast.release import Release
 from forecast.suggest.suggestion import Suggestion
 from forecast.wording import counted, named_pools
 from hooks import names
@@ -19,6 +20,7 @@ from hooks.cluster.errors import ClusterError
 from hooks.prometheus import Prometheus
 from noderotation.apply import texts
 from noderotation.apply.edits import Edit
+from noderotation.apply.handover import wait_until_protected
 from noderotation.apply.preflight import check_installation
 from noderotation.apply.proposal import Proposal, proposal_of
 from noderotation.apply.readiness import wait_until_ready
@@ -33,6 +35,7 @@ from noderotation.apply.writer import Writer, require_unchanged
 from noderotation.console import print_text, print_verbatim, printable
 from noderotation.doctor.checks import DEFAULT_WAIT, run_checks
 from noderotation.doctor.installation import Installation
+from noderotation.doctor.permissions import lacks_budget_permission
 from noderotation.doctor.report import EXIT_FAILED, EXIT_INCOMPLETE, print_report, result_text
 from noderotation.doctor.results import Status
 from noderotation.inputs.access import Access, describe_target
@@ -68,6 +71,10 @@ def apply_suggestion(suggestion: Suggestion, access: Access, *, asks: bool) -> i
                 print_text(f"Waiting until RotationPolicy {name} is Ready.")
                 wait_until_ready(cluster.connection, name)
                 ready.append(name)
+            if proposal.managed:
+                print_text("Waiting for the disruption budgets.")
+                wait_until_protected(cluster.connection, proposal.managed)
+            _make_writes(writer, proposal.later)
         except _FAILURES as error:
             cause, status = _cause_and_status(error)
             lines = texts.stopped_lines(proposal, writer, ready, access.kubectl(cluster))
@@ -86,21 +93,30 @@ def _cause_and_status(error: BaseException) -> tuple[str, int]:
     return f"Error: {str(error).rstrip('.')}.", EXIT_FAILED
 
 
-def _installation(cluster: AdminClient, proposal: Proposal) -> Installation:
-    release = proposal.suggestion.cluster.release
+def may_manage_budgets(access: Access, release: Release | None) -> bool:
+    """Return whether the hook server may patch NodePools, as far as the user can find out."""
+    with access.connect() as cluster:
+        return not lacks_budget_permission(_installation(cluster, release))
+
+
+def _installation(cluster: AdminClient, release: Release | None) -> Installation:
     namespace = names.NAMESPACE if release is None else release.server_namespace
     return Installation(DryRunClient(cluster.connection), namespace, ca_file=cluster.ca_file)
 
 
 def _check(cluster: AdminClient, proposal: Proposal) -> None:
     """Raise _Stop if the installation cannot rotate nodes, or if the cluster would refuse a write."""
-    results = check_installation(_installation(cluster, proposal), proposal)
+    results = check_installation(
+        _installation(cluster, proposal.suggestion.cluster.release), proposal
+    )
     for result in results:
         if result.outcome.status in {Status.FAILED, Status.NOT_CHECKED}:
             print_text(result_text(result), err=True)
     if any(result.outcome.status is Status.FAILED for result in results):
         raise _Stop("noderotation cannot rotate nodes yet. Fix the failed checks above")
-    _try_writes(cluster, proposal.writes)
+    # A dry run stores nothing, so a later edit cannot be tried on top of an earlier one.
+    first = {edit.title: edit for edit in reversed(proposal.writes)}
+    _try_writes(cluster, [edit for edit in proposal.writes if first[edit.title] is edit])
 
 
 def _try_writes(cluster: AdminClient, edits: Sequence[Edit]) -> None:
@@ -123,7 +139,7 @@ def _write(cluster: AdminClient, proposal: Proposal, writer: Writer, *, asks: bo
     elif not click.confirm(f"Apply {what}?"):
         raise _Stop("You did not confirm the changes")
     require_unchanged(cluster, proposal.suggestion.cluster.inputs)
-    _make_writes(writer, proposal.writes)
+    _make_writes(writer, [edit for edit in proposal.writes if edit not in proposal.later])
 
 
 def _make_writes(writer: Writer, edits: Sequence[Edit]) -> None:
@@ -140,7 +156,10 @@ def _verify(cluster: AdminClient, proposal: Proposal, writer: Writer, access: Ac
     print_text("\nRunning `noderotation doctor`, which can take a minute.")
     try:
         checks = run_checks(
-            _installation(cluster, proposal), (), DEFAULT_WAIT, Prometheus("", None)
+            _installation(cluster, proposal.suggestion.cluster.release),
+            (),
+            DEFAULT_WAIT,
+            Prometheus("", None),
         )
         status = print_report(checks, "text")
     except KeyboardInterrupt:
@@ -174,8 +193,10 @@ def _offer_reserve(
     elif not click.confirm(f"Lengthen {what}?", default=False):
         print_text("No expireAfter was changed. To add the reserve later, run this command again.")
         return
-    # The question may have been open for long. The writer notices if a NodePool has lost its budgets.
+    # The question may have been open for long. The writer notices if a NodePool has lost the user's budgets.
     require_policies_in_place(cluster.connection, own)
+    managed = {each.edit.name: each.policy for each in own if each.is_managed}
+    wait_until_protected(cluster.connection, managed)
     _try_writes(cluster, edits)
     _make_writes(writer, edits)
 

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from forecast.static_budgets import without
 from forecast.suggest.suggestion import Suggestion
 from hooks import names
 from hooks.cluster.responses import Json
+from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.governance import specificity
-from noderotation.apply.edits import Edit
+from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.inputs.merging import patched
 from noderotation.output.suggest.render import policy_manifest
 
@@ -22,6 +24,8 @@ class Proposal:
     own: Sequence[Edit]
     """The edits of objects that no other tool manages, in a safe order."""
     for_git: Sequence[Edit]
+    later: Sequence[Edit] = ()
+    """The last of the ``own`` edits, which rely on the hook server's disruption budgets."""
 
     @property
     def waits_for_git(self) -> bool:
@@ -49,24 +53,56 @@ class Proposal:
             each.policy.name for each in self.suggestion.drafts if each.policy.name not in broken
         ]
 
+    @property
+    def managed(self) -> dict[str, Policy]:
+        """The policy of each NodePool whose disruption budgets the hook server should write, by name."""
+        suggestion = self.suggestion
+        return {
+            name: draft.policy
+            for draft in suggestion.drafts
+            for name in draft.names
+            if name in suggestion.budgets and suggestion.budgets[name].is_managed
+            if name not in suggestion.gaps and draft.policy.name in self.awaited
+        }
+
 
 def proposal_of(suggestion: Suggestion) -> Proposal:
     """Return the edits for the required steps."""
-    edits = [*_pool_edits(suggestion), *_policy_edits(suggestion)]
-    own = [edit for edit in edits if not edit.manager]
-    return Proposal(suggestion, own, [edit for edit in edits if edit.manager])
+    first = [*_pool_edits(suggestion, is_later=False), *_policy_edits(suggestion)]
+    last = list(_pool_edits(suggestion, is_later=True))
+    own = [edit for edit in (*first, *last) if not edit.manager]
+    for_git = [edit for edit in (*first, *last) if edit.manager]
+    return Proposal(suggestion, own, for_git, [edit for edit in last if not edit.manager])
 
 
-def _pool_edits(suggestion: Suggestion) -> Iterator[Edit]:
-    """Yield one edit for each NodePool, so that its limits never rise before its drift is blocked."""
-    for stored in suggestion.cluster.inputs.pool_manifests:
+def _pool_edits(suggestion: Suggestion, *, is_later: bool) -> Iterator[Edit]:
+    """Yield the edits that precede the policies, or those that follow the hook server's budgets.
+
+    Each NodePool has one edit of each kind, so that its limits never rise before its drift is blocked.
+    """
+    for manifest in suggestion.cluster.inputs.pool_manifests:
+        stored = as_written_by_user(manifest)
         name = stored["metadata"]["name"]
-        patch: Json = {}
+        patch = _removal_of_redundant(suggestion, stored) if is_later else {}
         for change in suggestion.changes:
-            if change.required and name in change.pools:
+            if not change.required or name not in change.pools:
+                continue
+            if change.follows_policies == is_later:
                 patch = patched(patch, dict(change.patch))
+            elif is_later:
+                stored = patched(stored, dict(change.patch))
         if patch:
             yield Edit(names.NODEPOOL_KIND, name, stored, patch)
+
+
+def _removal_of_redundant(suggestion: Suggestion, stored: Json) -> Json:
+    """Return the patch that removes the budgets which were written for noderotation before it kept them."""
+    name = stored["metadata"]["name"]
+    budgets = suggestion.budgets.get(name)
+    if budgets is None or not budgets.redundant or name in suggestion.gaps:
+        return {}
+    kept = without(budgets.disruption.of_user, budgets.redundant)
+    return {"spec": {"disruption": {"budgets": kept}}}
 
 
 def _policy_edits(suggestion: Suggestion) -> Iterator[Edit]:

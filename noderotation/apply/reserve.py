@@ -25,7 +25,7 @@ from hooks.rotation.policy.schedule import duration_or_none
 from hooks.rotation.policy.timetable import Timetable
 from hooks.rotation.policy.unrotatable import is_retired
 from hooks.rotation.policy.windows import window_figures
-from noderotation.apply.edits import Edit
+from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.apply.proposal import Proposal
 from noderotation.apply.readiness import NotReady, why_not_ready
 from noderotation.apply.writer import ChangedMeanwhile
@@ -44,12 +44,17 @@ class Reserve:
     """By how much a blocked node can outlive ``maxAge``."""
     lower_max_age: timedelta | None
     """The ``maxAge`` that gives a reserve without the edit, unless the policy has that one already."""
+    is_managed: bool
+    """Whether it is the hook server that blocks Karpenter's drift."""
 
 
 def reserves_of(proposal: Proposal) -> list[Reserve]:
     """Return the reserves that are safe to add once the proposal is written and its policies are Ready."""
     suggestion = proposal.suggestion
-    stored = {each["metadata"]["name"]: each for each in suggestion.cluster.inputs.pool_manifests}
+    stored = {
+        each["metadata"]["name"]: as_written_by_user(each)
+        for each in suggestion.cluster.inputs.pool_manifests
+    }
     for edit in proposal.writes:
         if not edit.is_policy:
             stored[edit.name] = patched(dict(stored[edit.name]), edit.patch)
@@ -67,7 +72,9 @@ def reserves_of(proposal: Proposal) -> list[Reserve]:
         if lower is not None and lower >= policy.max_age:
             lower = None
         edit = Edit(names.NODEPOOL_KIND, name, stored[name], dict(patches[name]))
-        reserves.append(Reserve(edit, policy, longer - policy.max_age, lower))
+        reserves.append(
+            Reserve(edit, policy, longer - policy.max_age, lower, name in proposal.managed)
+        )
     return reserves
 
 
@@ -81,7 +88,11 @@ def _policies_of_pools(suggestion: Suggestion) -> Iterator[tuple[Policy, Needs]]
 def _is_postponed(proposal: Proposal, policy: Policy, pool: str) -> bool:
     """Return whether the user must act before the nodes of the NodePool may become Drifted."""
     # Until the disruption budgets arrive from Git, Karpenter would replace all nodes at once.
-    if any(edit.name == pool for edit in proposal.for_git if not edit.is_policy):
+    is_in_git = any(edit.name == pool for edit in proposal.for_git if not edit.is_policy)
+    if is_in_git and pool not in proposal.managed:
+        return True
+    gap = proposal.suggestion.gaps.get(pool)
+    if gap is not None and gap.drift:
         return True
     # A policy with a fatal finding may never replace the Drifted nodes.
     return policy.name not in proposal.awaited

@@ -12,6 +12,7 @@ from forecast.ownership import manager_of
 from forecast.suggest.steps import steps_of
 from forecast.suggest.suggestion import Suggestion
 from forecast.wording import local, named_pools
+from hooks.rotation.disruption.budgets import blocks_drift
 from hooks.rotation.policy.windows import next_opening, open_occurrence
 from noderotation.apply.edits import Edit
 from noderotation.apply.proposal import Proposal
@@ -45,7 +46,21 @@ def change_lines(edits: Iterable[Edit]) -> Iterator[str]:
 def effect_lines(proposal: Proposal) -> Iterator[str]:
     """Yield what the changes are for, and when they take effect."""
     suggestion = proposal.suggestion
-    if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.writes):
+    if proposal.managed and any(edit.is_policy for edit in proposal.writes):
+        yield (
+            f"noderotation then keeps disruption budgets in {named_pools(proposal.managed)}. They block"
+            " Karpenter's drift, and pause its consolidation around the windows. If you keep the NodePools"
+            " in files, leave budgets out of them."
+        )
+    if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.later):
+        yield "The budgets that you added for noderotation are removed once its own are in place."
+    if not suggestion.request.may_manage_budgets:
+        yield (
+            "The hook server may not patch NodePools, so you have to keep their disruption budgets. The chart"
+            " value manageBudgets.enabled=true lets noderotation keep them."
+        )
+    first = (edit for edit in proposal.writes if edit not in proposal.later)
+    if any("disruption" in edit.patch.get("spec", {}) for edit in first):
         yield (
             "A disruption budget for Drifted leaves drifted nodes to noderotation. One for Underutilized"
             " pauses consolidation around the windows (in UTC). If you keep the NodePools in files, add"
@@ -80,6 +95,7 @@ def git_lines(proposal: Proposal) -> Iterator[str]:
     members = [each for draft in proposal.suggestion.drafts for each in draft.members]
     pools = {edit.name for edit in proposal.for_git if not edit.is_policy}
     drifting = pools & {each.pool.name for each in members if each.takes_over_drift}
+    drifting -= proposal.managed.keys()
     if proposal.postponed:
         yield (
             f"Nothing was changed, because it is not safe to write {_titles(proposal.postponed)} before"
@@ -200,7 +216,17 @@ def _blocked_pools(
             current = each.current
             if current and current.rotate_drifted and current.name in working:
                 continue
-            if each.pool.drift_is_held or (each.takes_over_drift and each.pool.name in edited):
+            # The hook server's own block ends by itself, and begins only once the policy works.
+            if (
+                each.pool.name in suggestion.budgets
+                and suggestion.budgets[each.pool.name].is_managed
+            ):
+                is_blocked = any(map(blocks_drift, each.pool.disruption.of_user))
+            else:
+                is_blocked = each.pool.drift_is_held or (
+                    each.takes_over_drift and each.pool.name in edited
+                )
+            if is_blocked:
                 yield each.pool.name
 
 

@@ -6,14 +6,20 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
-from forecast.unblocking import unblocking_of
+from forecast.faulty_drains import faulty_drain_warning
+from forecast.static_budgets import unblocking_of
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.bulk import Failure
 from hooks.cluster.errors import ClusterError, NotServed, Refused
+from hooks.cluster.parsing import parse_named
+from hooks.cluster.responses import Json
+from hooks.protocol.disruption import parse_disruption
+from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.protocol.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.budgets import active_until, drift_budgets_of
+from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.policy import Policy
 from noderotation.apply.edits import Edit
 from noderotation.apply.writer import Writer
@@ -42,7 +48,21 @@ def find_blocked(cluster: AdminClient) -> Unblocked:
 
 
 def _blocks_drift(nodepool: object) -> bool:
-    return drift_budgets_of(parse_disruption(nodepool)).always_block
+    disruption = parse_disruption(nodepool)
+    timed = disruption.own_for(BudgetPurpose.DRIFT)
+    if timed is not None and active_until(timed.manifest, datetime.now(UTC)):
+        return True
+    return drift_budgets_of(disruption).always_block
+
+
+def faulty_drain_warnings(cluster: AdminClient) -> list[str]:
+    """Return a warning for each NodePool whose working nodes Karpenter would replace with faulty ones."""
+    # The sweep lists the same objects, and reports if that fails.
+    with suppress(ClusterError):
+        pools = [parse_nodepool_file(each).pool for each in cluster.list_nodepools()]
+        claims = [parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims()]
+        return list(filter(None, (faulty_drain_warning(pool, claims) for pool in pools)))
+    return []
 
 
 def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
@@ -57,12 +77,12 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
     result = Unblocked()
     for stored in pools:
         pool = parse_nodepool_file(stored).pool
-        change = unblocking_of(
-            parse_disruption(stored), pool.termination_grace_period, policies, datetime.now(UTC)
-        )
+        change = unblocking_of(pool, policies, datetime.now(UTC))
         is_blocked = _blocks_drift(stored)
-        if change.removed:
-            patch = {"spec": {"disruption": {"budgets": change.budgets}}}
+        if change.removed or pool.disruption.managed is not None:
+            patch: Json = {"spec": {"disruption": {"budgets": change.budgets}}}
+            if pool.disruption.managed is not None:
+                patch["metadata"] = {"annotations": {names.MANAGED_BUDGETS: None}}
             edit = Edit(names.NODEPOOL_KIND, pool.name, stored, patch)
             if _make(cluster, edit, result, dry_run=dry_run):
                 is_blocked = _blocks_drift(patch)

@@ -14,7 +14,9 @@ from hooks.cluster.connection import NO_QUERY, Connection
 from hooks.cluster.errors import ClusterError, Conflict, NotFound, Refused, Unavailable
 from hooks.cluster.patches import patch_between
 from hooks.cluster.responses import Json
-from noderotation.apply.edits import Edit
+from hooks.protocol.disruption import parse_disruption
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS
+from noderotation.apply.edits import Edit, as_written_by_user
 from noderotation.inputs.merging import patched
 
 RETRY_SECONDS: Final = 0.5
@@ -59,7 +61,7 @@ class Writer:
         except NotFound:
             current = None
         # An earlier attempt may have succeeded although its answer was lost.
-        if current is not None and patched(current, edit.patch) == current:
+        if current is not None and _edited(current, edit) == current:
             return
         if _settings(current) != _settings(edit.before):
             raise ChangedMeanwhile(edit.title)
@@ -69,11 +71,21 @@ class Writer:
             if current is None:
                 self._connection.create(edit.resource.collection_path(), edit.patch, self._query)
             else:
-                operations = patch_between(current, patched(current, edit.patch))
+                operations = patch_between(current, _edited(current, edit))
                 self._connection.patch(path, operations, query=self._query)
         except (Conflict, NotFound, Refused):
             self.unconfirmed = earlier
             raise
+
+
+def _edited(current: Json, edit: Edit) -> Json:
+    """Return the object after the edit. The hook server's disruption budgets stay as long as their record."""
+    result = patched(current, edit.patch)
+    after = parse_disruption(result)
+    kept = (each for each in parse_disruption(current).own if each in after.recorded)
+    if lost := [each.manifest for each in kept if each not in after.own]:
+        return patched(result, {"spec": {"disruption": {"budgets": [*after.budgets, *lost]}}})
+    return result
 
 
 def require_unchanged(cluster: AdminClient, inputs: Inputs) -> None:
@@ -93,4 +105,8 @@ def _settings(stored: Mapping[str, Any] | None) -> object:
     """Return what users set in an object. Controllers change its status and annotations all the time."""
     if stored is None:
         return None
-    return stored.get("spec"), metadata_map(stored, "labels"), manager_of(stored)
+    spec = as_written_by_user(stored).get("spec")
+    # The hook server's first patch also writes out the default of a NodePool that had no budgets.
+    if isinstance(spec, dict) and "template" in spec:
+        spec = patched({"disruption": {"budgets": list(DEFAULT_BUDGETS)}}, spec)
+    return spec, metadata_map(stored, "labels"), manager_of(stored)

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 import click
 
-from forecast.nodepool_budgets import parse_disruption
 from forecast.pause import PauseEffects, expiring_later, open_disruptions, pause_effects
 from hooks import names
 from hooks.cluster.admin import AdminClient
+from hooks.cluster.errors import ClusterError
 from hooks.cluster.parsing import parse_named
 from hooks.cluster.responses import Json
 from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.managed import Policies
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 from noderotation.console import to_json
@@ -74,8 +77,8 @@ def command(
 
     The command sets the NodePool's annotation noderotation.io/freeze. Until the pause ends, noderotation
     starts no rotation and deletes no old node. A move stops, but moved Pods
-    that fail still go back. Drains in progress continue, and so do
-    Karpenter's own expiry, drift and consolidation.
+    that fail still go back. Under a policy with manageBudgets, Karpenter's consolidation is paused too.
+    Drains in progress continue, and so does Karpenter's own expiry.
     """
     require_pool_choice(pool, all_pools=all_pools)
     notes: list[str] = []
@@ -113,13 +116,18 @@ def command(
 def _write(cluster: AdminClient, only: str | None, request: _Request) -> list[FreezeChange]:
     """Change the freeze of one NodePool, or of all. A freeze that lasts longer is kept by default."""
     changes: dict[str, FreezeChange] = {}
+    policies: Policies = ()
+    # The policies only improve the report, so nothing about them may keep the pause from being set.
+    with suppress(ClusterError):
+        policies = tuple(map(parse_policy, cluster.list_policies()))
 
     def annotations(nodepool: Json) -> dict[str, str | None]:
         pool, until = parse_named(parse_nodepool, "NodePool", nodepool), request.until
         keeps = until is not None and not request.shorten and pool.is_frozen(until)
         before = pool.freeze if pool.is_frozen(request.now) else None
         pool = pool if keeps else replace(pool, freeze=until)
-        reasons = open_disruptions(pool, parse_disruption(nodepool), request.now)
+        policy = resolve_governance(policies, pool.labels).policy
+        reasons = open_disruptions(pool, policy, request.now)
         changes[pool.name] = FreezeChange(pool, before, tuple(reasons))
         if keeps or request.dry_run:
             return {}

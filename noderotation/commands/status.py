@@ -16,6 +16,7 @@ import click
 
 from forecast.drift_outlook import DriftOutlook, drift_outlook_of
 from forecast.inputs import Note
+from forecast.liveness import standstill_of
 from forecast.model.alone import build_alone
 from forecast.model.failed_nodes import find_failed_nodes
 from forecast.model.fleet import Fleet
@@ -25,6 +26,7 @@ from forecast.model.pool_status import PoolStatusReport, pool_status_of
 from forecast.model.present_status import expires_soon, present_status_of
 from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
+from forecast.status_report import StatusReport
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
@@ -35,6 +37,7 @@ from noderotation.flags.shared import output_flag
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
+from noderotation.inputs.times import parse_at_flag
 from noderotation.output.json_output import status_json
 from noderotation.output.layout import printable
 from noderotation.output.status import status_text
@@ -65,6 +68,8 @@ def command(
     """Show the rotations in progress in each NodePool, or why no rotation starts.
 
     If anything is wrong, the output begins with what is down, what stops rotations, and the next step.
+    Its first line says if noderotation is not running. It also names the NodePools that are not protected
+    from Karpenter's drift and consolidation.
 
     Give a NodePool's name (POOL) to see only that NodePool. Give files or folders to read them instead of
     the cluster. An argument is a file if it contains a slash or ends in a suffix such as .json or .yaml.
@@ -108,28 +113,33 @@ def _render_status(
     source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
 ) -> str:
     if pool_name is None or source.files:
+        # The heartbeat is compared with the time at which it was read, however long the forecast takes.
+        clock = parse_at_flag(None)
         loaded, now = read_snapshot(source)
-        fleet, notes = loaded.fleet, loaded.inputs.notes
+        fleet = loaded.fleet
         shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
         pools = _statuses(fleet, shown, now, assumed)
         drift = _drift_outlooks(fleet, shown, now, assumed)
+        report = StatusReport(now, pools, drift, loaded.inputs.notes)
+        report = report.during(standstill_of(loaded.heartbeat, clock))
     else:
         now = source.start()
-        pools, drift, notes = _read_one_status(source, pool_name, now, assumed)
+        report = _read_one_status(source, pool_name, now, assumed)
     if output == "json":
-        return to_json(status_json(pools, drift, now, notes), indent=None if watching else 2)
-    text = status_text(pools, drift, now, notes)
+        return to_json(status_json(report), indent=None if watching else 2)
+    text = status_text(report)
     return f"{format_timestamp(now)}\n{text}\n" if watching else text
 
 
 def _read_one_status(
     source: Source, name: str, now: datetime, assumed: Assumptions
-) -> tuple[list[PoolStatusReport], list[DriftOutlook], tuple[Note, ...]]:
-    """Return the status of one NodePool, its drift and the notes, and read only what they depend on."""
+) -> StatusReport:
+    """Return the status of one NodePool, and read only what it depends on."""
     notes: list[str] = []
     with open_listing(source, notes) as listing:
         reader = OnDemandReader(listing)
         pool = _find_pool(reader.snapshot.fleet, name)
+        standstill = standstill_of(reader.snapshot.heartbeat, parse_at_flag(None))
 
         def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
             return reader.answer(
@@ -142,7 +152,8 @@ def _read_one_status(
             linked = reader.answer(lambda fleet: linked_pools(fleet, fleet.node_pools[name], now))
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
-    return pools, drift, (*map(Note, notes), *reader.snapshot.inputs.notes)
+    every_note = (*map(Note, notes), *reader.snapshot.inputs.notes)
+    return StatusReport(now, pools, drift, every_note).during(standstill)
 
 
 def _drift_outlooks(
@@ -152,10 +163,10 @@ def _drift_outlooks(
     outlooks = []
     for pool in shown:
         obs = fleet.observation(pool, now)
-        outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), ())
+        outlook = drift_outlook_of(obs, ())
         if outlook.drifted and not outlook.is_held:
             lives = build_alone(fleet, now, assumed, only=pool.name).lives
-            outlook = drift_outlook_of(obs, fleet.disruptions.get(pool.name), lives)
+            outlook = drift_outlook_of(obs, lives)
         outlooks.append(outlook)
     return outlooks
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 
 import click
 from click.core import ParameterSource
@@ -12,7 +13,7 @@ from forecast.suggest.needs import Request
 from forecast.suggest.suggestion import Suggestion, suggest
 from hooks.protocol.suggestions import closest_names
 from hooks.rotation.model.name_lists import format_name_list
-from noderotation.apply.procedure import apply_suggestion
+from noderotation.apply.procedure import apply_suggestion, may_manage_budgets
 from noderotation.console import to_json
 from noderotation.flags.allowed_hours import hours_flags
 from noderotation.flags.forecast import limited_forecast
@@ -103,17 +104,17 @@ def command(*, source: Source, request: Request, yes: bool, output: str) -> None
 
     The command reads the given files, or else your cluster. It starts from the
     recommended set-up, and strengthens it until the forecast of `noderotation plan` passes. The default hours
-    are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them, and never
-    proposes a change under which more nodes expire.
+    are every day from 02:00 to 06:00 UTC. If you have policies, the command starts from them: a flag that you
+    leave out keeps their value. It never proposes a change under which more nodes expire.
 
     Standard output has only the policies, so save it as policies.yaml. Standard error has their benefit and
     cost, the steps to follow in their order, and what remains unsolved. The exit status
     is 1 if a node will still expire. `--output cost` prints only the benefit and the cost.
 
-    The command changes nothing unless you add --apply. Even then it does not edit an object that Helm,
-    Argo CD, Flux or Terraform manages, and prints that change for Git. It lengthens expireAfter only if you
-    answer a separate question, or add --add-reserve to --yes. With --apply, the exit status is 1 if a step
-    fails, and 3 if something is left for you to do.
+    The command changes nothing unless you add --apply. Even then it does not edit a policy or a NodePool's
+    field that Helm, Argo CD, Flux or Terraform manages, and prints that change for Git. It lengthens
+    expireAfter only if you answer a separate question, or add --add-reserve to --yes. With --apply, the exit
+    status is 1 if a step fails, and 3 if something is left for you to do.
     """
     if request.apply:
         _check_apply_flags(source, yes=yes)
@@ -129,6 +130,9 @@ def command(*, source: Source, request: Request, yes: bool, output: str) -> None
     with progress_reporter(only_on_terminal=True) as progress:
         cluster, now = read_snapshot(source)
         _check_pools(request, sorted(cluster.fleet.node_pools))
+        if request.apply:
+            may_manage = may_manage_budgets(source, cluster.release)
+            request = replace(request, may_manage_budgets=may_manage)
         result = suggest(cluster, now, request, progress)
     if request.apply:
         raise click.exceptions.Exit(apply_suggestion(result, source, asks=not yes))

@@ -6,18 +6,34 @@ noderotation creates to make Karpenter provision a successor.
 
 from __future__ import annotations
 
+import sys
+from collections import Counter
+from dataclasses import dataclass
+
 import click
 
-from forecast.wording import named_pools
+from forecast.wording import counted, named_pools
 from hooks import names
+from hooks.cluster.admin import AdminClient
 from hooks.cluster.bulk import Change, Failure
 from hooks.cluster.sweep import is_controller_installed, sweep_graceful_drain
 from noderotation.apply.texts import change_lines
-from noderotation.apply.unblock import Unblocked, find_blocked, unblock_drift
+from noderotation.apply.unblock import Unblocked, faulty_drain_warnings, find_blocked, unblock_drift
 from noderotation.console import print_note, print_text, print_verbatim, to_json
 from noderotation.doctor.report import EXIT_INCOMPLETE
-from noderotation.flags.shared import cluster_flags
+from noderotation.flags.shared import cluster_flags, grouped
 from noderotation.inputs.access import Access
+from noderotation.output.layout import SCREEN_HEIGHT
+from noderotation.wrapping import fit_lines, terminal_width
+
+
+@dataclass(frozen=True, slots=True)
+class _Request:
+    dry_run: bool
+    only_graceful_drain: bool
+    unblocks: bool
+    yes: bool
+    everything: bool
 
 
 @click.command(name="sweep")
@@ -49,16 +65,17 @@ from noderotation.inputs.access import Access
         "consolidation around the windows. Karpenter then replaces drifted nodes at any hour."
     ),
 )
+@click.option(
+    "--yes",
+    is_flag=True,
+    help="Do not ask, even if Karpenter would then drain working nodes onto a faulty image.",
+)
+@click.option(
+    "--all", "everything", is_flag=True, help="Print every change, instead of one screen."
+)
+@grouped("request", _Request)
 @cluster_flags
-def command(
-    *,
-    dry_run: bool,
-    only_graceful_drain: bool,
-    unblocks: bool,
-    namespace: str,
-    access: Access,
-    output: str,
-) -> None:
+def command(*, request: _Request, namespace: str, access: Access, output: str) -> None:
     """Remove noderotation's annotations, labels and placeholder Pods from the cluster.
 
     Run this command when you uninstall noderotation. First delete the DecoratorController node-rotation,
@@ -72,7 +89,13 @@ def command(
 
     --unblock-drift keeps your other disruption budgets. If Helm, Argo CD, Flux or Terraform manages a
     NodePool, it prints the change for Git. The exit status is 3 if drift then stays blocked in a NodePool.
+
+    After a return or a halt, the command names the working nodes that Karpenter would replace with faulty
+    ones. In a terminal, it asks before it changes anything.
     """
+    dry_run = request.dry_run
+    unblocks = request.unblocks
+    only_graceful_drain = request.only_graceful_drain
     if unblocks and only_graceful_drain:
         raise click.UsageError(
             "Rotations continue after --only-graceful-drain, and need drift to be blocked. Remove"
@@ -90,13 +113,14 @@ def command(
             result = sweep_graceful_drain(cluster.connection, dry_run=dry_run)
             drift = Unblocked()
         else:
+            _warn_of_faulty_drains(cluster, request)
             result = cluster.sweep(namespace, dry_run=dry_run)
             drift = unblock_drift(cluster, dry_run=dry_run) if unblocks else find_blocked(cluster)
     if output == "json":
         removed = [_as_json(change) for change in result.changes]
         click.echo(to_json({"removed": removed, **_drift_json(drift)}))
     else:
-        _print_changes(result.changes, drift, dry_run=dry_run)
+        _print_changes(result.changes, drift, request)
     for note in drift.notes:
         print_note(note)
     if drift.blocked:
@@ -115,15 +139,47 @@ def command(
         raise click.exceptions.Exit(EXIT_INCOMPLETE)
 
 
-def _print_changes(changes: tuple[Change, ...], drift: Unblocked, *, dry_run: bool) -> None:
+def _warn_of_faulty_drains(cluster: AdminClient, request: _Request) -> None:
+    """Print the warnings, and ask at a terminal. The sweep then removes the records that they come from."""
+    warnings = faulty_drain_warnings(cluster)
+    for warning in warnings:
+        print_text(f"Warning: {warning}", err=True)
+    if not warnings or request.yes or request.dry_run:
+        return
+    if sys.stdin is None or not (sys.stdin.isatty() and sys.stderr.isatty()):
+        return
+    if not click.confirm("Continue anyway?", default=False, err=True):
+        raise click.ClickException("Nothing was changed.")
+
+
+def _print_changes(changes: tuple[Change, ...], drift: Unblocked, request: _Request) -> None:
+    dry_run = request.dry_run
     if not (changes or drift.edits or drift.for_git):
         print_text("There is nothing to remove.")
-    for change in changes:
-        print_text(_format_change(change, dry_run=dry_run))
-    for edit in drift.edits:
-        print_text(f"{edit.title}: disruption budgets {'would be ' if dry_run else ''}removed")
-        print_verbatim(edit.diff())
+    texts = [_format_change(change, dry_run=dry_run) for change in changes]
+    height = len(list(fit_lines(texts, terminal_width())))
+    height += sum(len(edit.diff()) + 1 for edit in drift.edits)
+    if height > SCREEN_HEIGHT // 2 and not (dry_run or request.everything):
+        _print_summary(changes, drift)
+    else:
+        for text in texts:
+            print_text(text)
+        for edit in drift.edits:
+            print_text(f"{edit.title}: disruption budgets {'would be ' if dry_run else ''}removed")
+            print_verbatim(edit.diff())
     print_verbatim(change_lines(drift.for_git))
+
+
+def _print_summary(changes: tuple[Change, ...], drift: Unblocked) -> None:
+    cleaned = Counter(change.kind for change in changes if change.keys)
+    if cleaned:
+        objects = ", ".join(counted(count, kind) for kind, count in cleaned.items())
+        print_text(f"Removed noderotation's annotations and labels from {objects}.")
+    if deleted := sum(not change.keys for change in changes):
+        print_text(f"Deleted {counted(deleted, 'placeholder Pod')}.")
+    if drift.edits:
+        pools = named_pools(edit.name for edit in drift.edits)
+        print_text(f"Removed noderotation's disruption budgets from {pools}.")
 
 
 def _drift_json(drift: Unblocked) -> dict[str, object]:

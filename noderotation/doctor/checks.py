@@ -14,6 +14,7 @@ from noderotation.doctor.dry_runs import check_dry_runs
 from noderotation.doctor.hold_queries import check_hold_queries
 from noderotation.doctor.hook_calls import check_hook_calls
 from noderotation.doctor.installation import Installation
+from noderotation.doctor.protection import check_protection
 from noderotation.doctor.results import Outcome, Result, Status, run
 from noderotation.doctor.webhook import check_webhook
 
@@ -38,6 +39,7 @@ def run_checks(
         return
     for name, check in (versions.CHECKS | servers.CHECKS | permissions.CHECKS).items():
         yield from run(name, partial(check, installation))
+    yield from check_protection(installation, pools)
     yield from check_dry_runs(installation, pools)
     yield from run("eviction-webhook", partial(check_webhook, installation))
     yield from run("descheduler", partial(check_descheduler, installation))

@@ -21,6 +21,7 @@ from noderotation.doctor.results import CannotCheck, Outcome, failed, passed, wa
 
 MOVE_FIRST_PARTS: Final = ("moveFirst.enabled=true", "manifests/overlays/move-first")
 """The chart value and the folder of manifests that allow the hook server to evict Pods."""
+_BUDGETS_PARTS: Final = ("manageBudgets.enabled=true", "manifests/overlays/manage-budgets")
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
 
 
@@ -30,19 +31,33 @@ def check_hook_server(installation: Installation, *, moves: bool = False) -> Out
     if installation.has_graceful_drain:
         needed += required.HOOK_SERVER_FOR_DRAIN
         files += " and manifests/drain/rbac.yaml"
-    if moves or _has_move_first(installation):
+    policies = _valid_policies(installation)
+    if moves or any(policy.move_first for policy in policies):
         needed += required.HOOK_SERVER_FOR_MOVES
         files += " and manifests/overlays/move-first"
+    if any(policy.manage_budgets for policy in policies):
+        needed += required.HOOK_SERVER_FOR_BUDGETS
+        files += " and manifests/overlays/manage-budgets"
     return _review(installation, installation.require_hook_server().user, needed, files)
 
 
-def _has_move_first(installation: Installation) -> bool:
+def lacks_budget_permission(installation: Installation) -> bool:
+    """Return whether the hook server is known to lack the permission that ``manageBudgets`` needs."""
+    try:
+        user = installation.require_hook_server().user
+        answers = [_ask(installation, user, one) for one in required.HOOK_SERVER_FOR_BUDGETS]
+    except (CannotCheck, ReadError):
+        return False
+    return not all(answer.get("allowed") for answer in answers)
+
+
+def _valid_policies(installation: Installation) -> list[Policy]:
     try:
         policies = [parse_policy(one) for one in installation.policies]
     except ReadError:
         # Other checks report that, and the remaining permissions can still be reviewed.
-        return False
-    return any(isinstance(policy, Policy) and policy.move_first for policy in policies)
+        return []
+    return [policy for policy in policies if isinstance(policy, Policy)]
 
 
 def _eviction_server(installation: Installation) -> Outcome | None:
@@ -91,6 +106,8 @@ def _review(
     fix = f"Grant the roles in {files} to this ServiceAccount."
     if MOVE_FIRST_PARTS[1] in files and missing.keys() <= set(required.HOOK_SERVER_FOR_MOVES):
         fix = f"The strategy MoveFirst needs that. {installation.advice(*MOVE_FIRST_PARTS)}"
+    if missing.keys() <= set(required.HOOK_SERVER_FOR_BUDGETS):
+        fix = f"manageBudgets needs that. {installation.advice(*_BUDGETS_PARTS)}"
     if not missing.keys().isdisjoint(required.METACONTROLLER_FOR_TOKEN):
         fix += " docs/reference/security.md describes how to run Metacontroller without access to Secrets."
     if missing.keys() <= required.OPTIONAL:

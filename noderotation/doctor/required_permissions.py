@@ -79,6 +79,8 @@ HOOK_SERVER_FOR_DRAIN: Final = (
 )
 HOOK_SERVER_FOR_MOVES: Final = (*_rule("get", "", "pods"), *_rule("create", "", "pods/eviction"))
 """Needed only if a RotationPolicy has the strategy MoveFirst."""
+HOOK_SERVER_FOR_BUDGETS: Final = _rule("patch", _KARPENTER, "nodepools")
+"""Needed only if a RotationPolicy has ``manageBudgets``."""
 EVICTION_SERVER: Final = (
     *_rule("get", "", "pods nodes persistentvolumeclaims"),
     *_rule("list patch", "", "pods"),

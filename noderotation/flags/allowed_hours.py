@@ -7,10 +7,9 @@ from typing import Final
 
 import click
 
-from forecast.model.policy_changes import DEFAULT_WINDOW
+from forecast.suggest.needs import Hours
 from hooks.protocol.suggestions import as_sentence, time_of_day_hint
 from hooks.protocol.weekdays import parse_weekdays
-from hooks.rotation.model.policy import Window
 from hooks.rotation.policy.windows import format_clock
 from noderotation.flags.shared import combined, grouped
 from noderotation.flags.values import parsed_flag, zone_flag
@@ -39,10 +38,10 @@ def _parse_end(text: str) -> int:
     return _MIDNIGHT if text == "24:00" else _parse_clock(text) or _MIDNIGHT
 
 
-def _window_of(
+def _hours_of(
     days: frozenset[int] | None, start: int | None, end: int | None, timezone: str | None
-) -> Window | None:
-    """Return the maintenance window that the flags describe, or None if none of them was given."""
+) -> Hours | None:
+    """Return the parts of a window that the flags describe, or None if none of them was given."""
     if (days, start, end, timezone) == (None, None, None, None):
         return None
     if (start is None) != (end is None):
@@ -54,12 +53,7 @@ def _window_of(
             f"--start and --end are both {format_clock(start)}. For the whole day, write"
             " --start 00:00 --end 24:00."
         )
-    return Window(
-        timezone or DEFAULT_WINDOW.timezone,
-        days or DEFAULT_WINDOW.days,
-        DEFAULT_WINDOW.start if start is None else start,
-        end or DEFAULT_WINDOW.end,
-    )
+    return Hours(timezone, days, start, end)
 
 
 hours_flags: Final = combined(
@@ -85,5 +79,5 @@ hours_flags: Final = combined(
     zone_flag(
         help="The time zone of the days and times, such as Europe/Berlin. The default is UTC.",
     ),
-    grouped("window", _window_of),
+    grouped("hours", _hours_of),
 )

@@ -15,7 +15,6 @@ from dataclasses import replace
 from typing import Final
 
 from forecast.inputs import Inputs, Note
-from forecast.nodepool_budgets import parse_disruption
 from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.parsing import parse_named
@@ -90,6 +89,7 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
     changes = (Note(text, topic="overlay") for text in (*overlays.doubts(), *overlays.changes()))
     inputs = _parse_inputs(by_kind, [*changes, *ignored, *map(Note, notes)])
     inputs = inputs.with_drift(overlays.drifted_claims, source.start())
+    inputs = inputs.with_expected_budgets(source.start(), is_proposal=overlays.changes_set_up)
     return replace(inputs, node_pool_labels=tuple(labels))
 
 
@@ -170,7 +170,6 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
             (file.pool.name, finding) for file in pool_files for finding in file.findings
         ),
         suspended=is_suspended(document.value for document in policies),
-        disruptions=tuple(parse_disruption(document.value) for document in pools),
         policy_manifests=tuple(document.value for document in policies),
         pool_manifests=tuple(document.value for document in pools),
         policy_warnings=tuple(
@@ -258,7 +257,6 @@ def _from_cluster(source: Source) -> Inputs:
         return Inputs(
             policies=tuple(parse_policy(obj) for obj in policies),
             suspended=is_suspended(policies),
-            disruptions=tuple(map(parse_disruption, pools)),
             pools=tuple(parse_named(parse_nodepool, _POOL, obj) for obj in pools),
             claims=tuple(parse_named(parse_nodeclaim, _CLAIM, obj) for obj in claims),
         )

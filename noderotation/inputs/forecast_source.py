@@ -52,7 +52,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
             f"start time."
         )
         now = newest.replace(microsecond=0)
-    loaded = _with_flags(source, loaded, now)
+    loaded = _with_flags(source, loaded, now, is_proposal=overlays.changes_set_up)
     unmodelled = (
         text for each in overlays.chart_values for text in unmodelled_values(each, loaded.fleet)
     )
@@ -61,7 +61,9 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     if before is not None:
         drifted = frozenset(overlays.drifted_claims)
         loaded = loaded.with_drift(drifted, now).with_written_budgets(overlays.changed_budgets, now)
-        proposal = Proposal(_with_flags(source, before, now), changes, doubts, drifted)
+        proposal = Proposal(
+            _with_flags(source, before, now, is_proposal=False), changes, doubts, drifted
+        )
         loaded = replace(loaded, proposal=proposal)
     # Short outputs show only the first notes, and those about a what-if matter most.
     first = [Note(text, topic="overlay") for text in (*doubts, *changes)]
@@ -75,7 +77,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     return replace(loaded, inputs=replace(loaded.inputs, notes=every_note)), now
 
 
-def _with_flags(source: Source, cluster: Snapshot, now: datetime) -> Snapshot:
+def _with_flags(source: Source, cluster: Snapshot, now: datetime, *, is_proposal: bool) -> Snapshot:
     """Return the cluster as the flags describe it. They apply both before and after a manifest."""
     if source.graceful_drain or source.protect_last_replica:
         cluster = cluster.with_graceful_drain(protect_last_replica=source.protect_last_replica)
@@ -83,7 +85,7 @@ def _with_flags(source: Source, cluster: Snapshot, now: datetime) -> Snapshot:
         cluster = cluster.as_if_active()
     if source.new_image:
         cluster = cluster.with_drift(cluster.fleet.claims, now)
-    return cluster
+    return cluster.with_expected_budgets(now, is_proposal=is_proposal or source.as_if_active)
 
 
 def _from_files(source: Source, documents: Iterable[Document], notes: list[str]) -> Snapshot:

@@ -103,7 +103,7 @@ def _policies(source: str, values: Json) -> Iterator[Document]:
 
 def sets_up_features(values: Json) -> bool:
     """Return whether the values have more than the policies that can matter to a forecast."""
-    return bool(values.keys() & {"recommended", "drain", "moveFirst"})
+    return bool(values.keys() & {"recommended", "drain", "moveFirst", "manageBudgets"})
 
 
 def unmodelled_values(values: Json, fleet: Fleet) -> Iterator[str]:

@@ -7,22 +7,21 @@ field is a patch, and omits nothing on purpose.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple, TypeAlias
 
-from forecast.nodepool_budgets import parse_disruption
-from forecast.ownership import RELEASE_NAME, manager_of
+from forecast.ownership import manager_of
 from hooks import names
 from hooks.protocol.karpenter import defaults_of
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS
 from noderotation.inputs.documents import Document, Json, mapping_at, text_at
 
 Path: TypeAlias = tuple[str, ...]
 
 PDB: Final = "PodDisruptionBudget"
 PDB_LIMITS: Final = ("minAvailable", "maxUnavailable")
-LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 TEMPLATE_SPEC: Final = ("spec", "template", "spec")
 _REQUIRED: Final[Mapping[str, tuple[Path, ...]]] = {
     names.NODEPOOL_KIND: ((*TEMPLATE_SPEC, "nodeClassRef"), (*TEMPLATE_SPEC, "requirements")),
@@ -37,7 +36,7 @@ _REQUIRED: Final[Mapping[str, tuple[Path, ...]]] = {
     names.NODECLAIM_KIND: (("spec", "nodeClassRef"),),
 }
 """The fields by which a whole manifest differs from a patch."""
-_OWN_RECORDS: Final = ("kustomize.toolkit.fluxcd.io/name", RELEASE_NAME)
+_OWN_RECORDS: Final = ("kustomize.toolkit.fluxcd.io/name", names.HELM_RELEASE_NAME)
 """The labels and annotations of the tools that never consult kubectl's record of the last manifest."""
 _TOOL_LABELS: Final = (
     "app.kubernetes.io/managed-by",
@@ -74,6 +73,17 @@ def merge(stored: Json, manifest: Document) -> Merged:
     if _owner_of(stored) or last_applied(stored):
         stored = _without_other_limit(stored, written)
     return Merged(patched(stored, written))
+
+
+def with_last_manifest(merged: Json, manifests: Sequence[Document]) -> Json:
+    """Return the object with the record that applying a whole manifest leaves of the fields that it lists."""
+    whole = [
+        e.value for e in manifests if is_whole(e.value) and not text_at(e.value, "metadata", "uid")
+    ]
+    if not whole:
+        return merged
+    record = {names.LAST_APPLIED: json.dumps(whole[-1], default=str)}
+    return patched(merged, {"metadata": {"annotations": record, "managedFields": None}})
 
 
 def is_whole(manifest: Json) -> bool:
@@ -156,7 +166,7 @@ def _leaves(fields: Json, path: Path) -> Iterator[Path]:
 
 def last_applied(stored: Json) -> Json:
     """Return the labels, annotations and ``spec`` that ``kubectl apply`` has last written, or {}."""
-    text = text_at(mapping_at(stored, "metadata"), "annotations", LAST_APPLIED)
+    text = text_at(mapping_at(stored, "metadata"), "annotations", names.LAST_APPLIED)
     with suppress(ValueError, RecursionError):
         if isinstance(value := json.loads(text), dict):
             meta = mapping_at(value, "metadata")
@@ -237,11 +247,11 @@ def _compared(value: Json) -> Json:
     result["metadata"] = {
         key: meta.get(key) for key in ("labels", "annotations", "deletionTimestamp")
     }
-    result = _without_field(result, ("metadata", "annotations", LAST_APPLIED))
+    result = _without_field(result, ("metadata", "annotations", names.LAST_APPLIED))
     if value.get("kind") != names.NODEPOOL_KIND:
         return result
     disruption = {
-        "budgets": list(parse_disruption(None).budgets),
+        "budgets": list(DEFAULT_BUDGETS),
         "consolidateAfter": "0s",
         "consolidationPolicy": "WhenEmptyOrUnderutilized",
     }

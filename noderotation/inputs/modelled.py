@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
 from hooks import names
+from hooks.protocol.disruption import parse_disruption
+from hooks.rotation.disruption.budgets import drift_budgets_of
 from noderotation.inputs.documents import Json, mapping_at, text_at
 from noderotation.inputs.merging import PDB, Path, differences, value_at
 

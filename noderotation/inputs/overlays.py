@@ -33,6 +33,7 @@ from noderotation.inputs.merging import (
     last_applied,
     merge,
     value_at,
+    with_last_manifest,
 )
 from noderotation.inputs.modelled import advice_for, is_modelled_kind, unmodelled_fields
 
@@ -62,6 +63,11 @@ class Overlays:
     def drifted_claims(self) -> set[str]:
         """The names of the NodeClaims that Karpenter would mark as Drifted because of the manifests."""
         return set[str]().union(*self._drifted.values())
+
+    @property
+    def changes_set_up(self) -> bool:
+        """Whether a manifest is a NodePool or a RotationPolicy, to which the hook server would respond."""
+        return any(key[1] in {names.NODEPOOL_KIND, names.POLICY_KIND} for key in self._manifests)
 
     @property
     def chart_values(self) -> list[Json]:
@@ -118,6 +124,8 @@ class Overlays:
                 result = stored
         result = Document(result.source, reactions.with_new_status(stored.value, result.value))
         self._applied[key] = stored, result
+        if key[1] == names.NODEPOOL_KIND:
+            return replace(result, value=with_last_manifest(result.value, self._manifests[key]))
         return result
 
     def apply_to_all(self, stored: Iterable[Document]) -> list[Document]:

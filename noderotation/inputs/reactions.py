@@ -8,14 +8,15 @@ from functools import partial
 from math import ceil
 from typing import Final
 
-from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
 from hooks import names
 from hooks.protocol.common_fields import parse_requirements
 from hooks.protocol.controllers import parse_controller
+from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import defaults_of
 from hooks.protocol.nodepool_file import parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.protocol.suggestions import format_value
+from hooks.rotation.disruption.budgets import blocks_drift, drift_budgets_of
 from hooks.rotation.model.durations import parse_karpenter_duration
 from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import InvalidPolicy
@@ -194,7 +195,7 @@ def _counts(spec: Json, expected: int, healthy: int) -> Json:
 
 def ends_consolidation_pause(old_pool: Json, new_pool: Json) -> bool:
     """Return whether the change removes a disruption budget that is meant for consolidation."""
-    before, after = (parse_disruption(pool).budgets for pool in (old_pool, new_pool))
+    before, after = (parse_disruption(pool).of_user for pool in (old_pool, new_pool))
     removed = [each for each in before if each not in after]
     return "Underutilized" in _values_at(removed, ["reasons"])
 
@@ -219,8 +220,8 @@ def may_end_drift(claim: Json, old_pool: Json, new_pool: Json) -> bool:
 
 def unblocks_drift(old_pool: Json, new_pool: Json) -> bool:
     """Return whether the change lets Karpenter replace Drifted nodes, which its budgets have blocked."""
-    before, after = (parse_nodepool_file(pool).pool.drift_is_held for pool in (old_pool, new_pool))
-    return before and not after
+    before, after = (parse_disruption(pool).of_user for pool in (old_pool, new_pool))
+    return any(map(blocks_drift, before)) and not any(map(blocks_drift, after))
 
 
 def drifts(claim: Json, old_pool: Json, new_pool: Json) -> bool:

@@ -19,6 +19,7 @@ from forecast.model.fleet_index import PodIndex
 from forecast.release import HOOK_SERVER, Release, release_of
 from forecast.snapshot import Snapshot
 from hooks import names
+from hooks.protocol import heartbeat
 from hooks.protocol.controllers import parse_autoscaler, parse_controller
 from hooks.protocol.core import parse_daemon_set, parse_node, parse_pdb, parse_pod_leniently
 from hooks.protocol.storage import parse_volume, parse_volume_name
@@ -31,6 +32,7 @@ from noderotation.console import InputError
 from noderotation.inputs.check_inputs import inputs_of
 from noderotation.inputs.documents import Document, Json, mapping_at, parse_document
 from noderotation.inputs.drain_objects import DrainObjects
+from noderotation.inputs.heartbeat import heartbeat_of
 from noderotation.inputs.reactions import first_pdb_status
 
 
@@ -96,7 +98,7 @@ class SnapshotBuilder:
         self._policies: dict[str, Document] = {}
         self._others: list[Document] = []
         self._notes: list[str] = []
-        self._timestamps: set[str] = set()
+        self._timestamps: defaultdict[str, set[str]] = defaultdict(set)
         self._release: Release | None = None
         self.drain = DrainObjects()
         self.lists_autoscalers = False
@@ -116,7 +118,7 @@ class SnapshotBuilder:
         value = document.value
         meta, kind = mapping_at(value, "metadata"), str(value.get("kind"))
         name, type_key = str(meta.get("name")), (str(value.get("apiVersion")), kind)
-        self._timestamps.update(_past_timestamps(value))
+        self._timestamps[document.source].update(_past_timestamps(value))
         key = str(meta.get("namespace") or ""), name
         if self.drain.add(kind, key, document):
             return
@@ -156,9 +158,17 @@ class SnapshotBuilder:
         if by_kind[AUTOSCALER] or self.lists_autoscalers:
             fleet = replace(fleet, scalers=tuple(by_kind[AUTOSCALER].values()))
         notes = (*map(Note, (*self._notes, *_missing_input_notes(inputs, by_kind))), *inputs.notes)
-        times = (at for at in map(parse_timestamp, self._timestamps) if isinstance(at, datetime))
+        newest = {
+            source: max(times)
+            for source, texts in self._timestamps.items()
+            if (times := [at for at in map(parse_timestamp, texts) if isinstance(at, datetime)])
+        }
         return Snapshot(
-            fleet, replace(inputs, notes=notes), max(times, default=None), release=self._release
+            fleet,
+            replace(inputs, notes=notes),
+            max(newest.values(), default=None),
+            release=self._release,
+            heartbeat=heartbeat_of(self._policies, newest),
         )
 
 
@@ -248,7 +258,6 @@ def _build_fleet(
         deployments=dict(drain.deployments),
         single_node_claims=dict(drain.single_node_claims),
         suspended=inputs.suspended,
-        disruptions={p.name: d for p, d in zip(inputs.pools, inputs.disruptions, strict=True)},
         run_limits={
             (namespace, kind, name): limit
             for kind in ("Job", "Pod")
@@ -314,6 +323,7 @@ def _past_timestamps(value: Json) -> Iterator[str]:
     )
     values = [
         meta.get("creationTimestamp"),
+        mapping_at(value, "status").get(heartbeat.FIELD),
         *map(mapping_at(meta, "annotations").get, _TIMESTAMP_ANNOTATIONS),
     ]
     for condition in conditions if isinstance(conditions, list) else ():

@@ -18,6 +18,7 @@ from hooks.rotation.policy.windows import HORIZON, occurrences
 from noderotation.output.consolidation_advice import Advice, advice_lines
 from noderotation.output.layout import SCREEN_HEIGHT
 from noderotation.output.members import finding_fields
+from noderotation.output.protection import gap_fields
 from noderotation.wrapping import fit_lines, terminal_width
 
 _CLOCK_CHANGES: Final = 4
@@ -75,6 +76,7 @@ def as_json(report: Report, advice: Sequence[Advice]) -> dict[str, object]:
         ],
         "notes": list(map(str, report.notes)),
         "consolidationBudgets": [one.as_json() for one in advice],
+        **gap_fields(report.gaps),
     }
 
 

@@ -13,9 +13,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from forecast.consolidation_pause import can_pause, consolidation_pause
 from forecast.inputs import Inputs
-from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, parse_disruption
+from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
+from hooks.rotation.disruption.protection import protection_gap
+from hooks.rotation.model.disruption import MAX_BUDGETS, Disruption
 from hooks.rotation.model.durations import format_human_duration
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
@@ -73,15 +74,14 @@ def consolidation_advice(inputs: Inputs, now: datetime) -> list[Advice]:
     If the input has no NodePool, return advice for each valid RotationPolicy instead.
     """
     if not inputs.pools:
-        policies = (policy for policy in inputs.policies if isinstance(policy, Policy))
-        return [
-            one for policy in policies for one in _advise(policy, None, parse_disruption(None), now)
-        ]
+        policies = (e for e in inputs.policies if isinstance(e, Policy) and not e.manage_budgets)
+        return [one for policy in policies for one in _advise(policy, None, Disruption(), now)]
     advice: list[Advice] = []
-    for pool, disruption in zip(inputs.pools, inputs.disruptions, strict=True):
+    for pool in inputs.pools:
         policy = resolve_governance(inputs.policies, pool.labels).policy
-        if policy is not None and can_pause(pool):
-            advice += _advise(policy, pool, disruption, now)
+        # Under manageBudgets, a missing pause is a finding.
+        if policy is not None and can_pause(pool) and not policy.manage_budgets:
+            advice += _advise(policy, pool, pool.disruption, now)
     return advice
 
 
@@ -97,6 +97,8 @@ def _advise(
         "Karpenter may consolidate one node while noderotation drains another, so Pods on both "
         "nodes could be evicted at once."
     )
+    if pool is not None and protection_gap(pool, policy, now):
+        risk = f"The NodePool is not protected. {risk}"
     if not pause.fits:
         full = (
             f"A NodePool can have only {MAX_BUDGETS} disruption budgets, so none can be added to "
@@ -138,5 +140,8 @@ def _advise(
     outdated = (
         "If you have changed the maintenance windows, remove the budgets that you added for the old windows.",
     )
-    sentences = (risk, effect, cost, replaces, *(outdated if pause.existing else ()))
+    managed = (
+        "To let noderotation keep these budgets instead, set manageBudgets: true in the policy."
+    )
+    sentences = (risk, effect, cost, replaces, *(outdated if pause.existing else ()), managed)
     yield Advice(policy.name, name, sentences, budgets)

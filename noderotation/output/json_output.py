@@ -6,17 +6,16 @@ Other programs rely on the names and the structure of the JSON fields.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import Final, TypeAlias
 
 from forecast.check_report import Row
-from forecast.drift_outlook import DriftOutlook
-from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.pool_status import PoolStatusReport, RotationProgress
 from forecast.model.pre_pull_status import PrePullStatus
 from forecast.model.simulated_node import Attempt, Cause, SimulatedNode
 from forecast.report import Report
+from forecast.status_report import StatusReport
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.state.halt import describe_halt
 from noderotation.output import closing, failed_nodes, move_first, words
@@ -27,6 +26,7 @@ from noderotation.output.harms import harms_of
 from noderotation.output.members import drift_fields, finding_fields, node_fields
 from noderotation.output.pod_risks import risk_findings
 from noderotation.output.present import present_fields
+from noderotation.output.protection import gap_fields
 from noderotation.output.rollout_json import progress_json
 
 JsonObject: TypeAlias = dict[str, object]
@@ -52,6 +52,7 @@ def plan_json(report: Report) -> JsonObject:
         "at": plan.now,
         "until": plan.until,
         **failed_nodes.failed_fields(plan.failed),
+        **gap_fields(report.gaps),
         "summary": {
             "rotations": len(rotations),
             "missed": len(missed),
@@ -164,15 +165,13 @@ def _findings(report: Report) -> Iterator[JsonObject]:
             yield finding_fields(row, nodeClaim=life.claim.name, node=life.node_name or None)
 
 
-def status_json(
-    pools: Sequence[PoolStatusReport],
-    drift: Sequence[DriftOutlook],
-    now: datetime,
-    notes: Sequence[Note],
-) -> JsonObject:
+def status_json(report: StatusReport) -> JsonObject:
     """Return the JSON object that ``noderotation status --output json`` prints."""
+    standstill = report.standstill
     return {
-        "at": now,
+        "at": report.now,
+        **({"notRunningSince": standstill.heartbeat.since} if standstill else {}),
+        **gap_fields(report.gaps),
         "pools": [
             {
                 "nodePool": status.pool,
@@ -203,9 +202,9 @@ def status_json(
                 ],
                 **failed_fields(status.failed),
             }
-            for status, outlook in zip(pools, drift, strict=True)
+            for status, outlook in zip(report.pools, report.drift, strict=True)
         ],
-        "notes": list(map(str, notes)),
+        "notes": list(map(str, report.notes)),
     }
 
 

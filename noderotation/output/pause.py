@@ -85,15 +85,16 @@ def effect_blocks(
         yield from _describe_rotations(effects)
         if effects.drifted and "drift" in reasons:
             yield f"Karpenter may replace {counted(len(effects.drifted), 'Drifted node')} during the pause."
-    unpaused = "Karpenter is not paused, so it still expires nodes and finishes drains."
+    unpaused = "Karpenter still expires nodes and finishes drains."
     if reasons:
         pools = _pools([each.pool.name for each in changes if each.disruptions])
         yield (
             f"{unpaused} It can also replace nodes for {' or '.join(reasons)} in {pools}."
-            " To stop those replacements, see docs/operate.md."
+            " A policy with rotateDrifted and manageBudgets stops that, in a NodePool whose manifest lists no"
+            " disruption budgets."
         )
     else:
-        yield f"{unpaused} Your NodePool settings already block drift, and consolidation of non-empty nodes."
+        yield f"{unpaused} Disruption budgets stop its drift, and its consolidation of non-empty nodes."
 
 
 def _describe_rotations(effects: PauseEffects) -> Iterator[str]:

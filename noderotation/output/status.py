@@ -9,13 +9,13 @@ from typing import Final
 
 from forecast import drift_outlook
 from forecast.drift_outlook import DriftOutlook
-from forecast.inputs import Note
 from forecast.model import causes
 from forecast.model.causes import with_period
 from forecast.model.failed_nodes import affecting
 from forecast.model.pool_status import PoolStatusReport
 from forecast.model.request_outcomes import last_end, unblocked
 from forecast.model.simulated_node import Cause
+from forecast.status_report import StatusReport
 from forecast.wording import all_named, counted, local, roughly
 from hooks.rotation.model.codes import ObjectCode
 from hooks.rotation.model.reason_traits import Detail
@@ -23,6 +23,7 @@ from hooks.rotation.model.reasons import Reason
 from noderotation.output import closing, failed_nodes, move_first, words
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.present import present_lines
+from noderotation.output.protection import gap_lines
 from noderotation.output.rollout import finish_sentence, karpenter_sentence
 from noderotation.wrapping import fit_lines, terminal_width
 
@@ -41,17 +42,15 @@ _MAX_SKIPPED_AMONG_POOLS: Final = 2
 """How many skipped nodes of each NodePool ``status`` lists if it shows several NodePools."""
 
 
-def status_text(
-    pools: Sequence[PoolStatusReport],
-    drift: Sequence[DriftOutlook],
-    now: datetime,
-    notes: Sequence[Note],
-) -> str:
+def status_text(report: StatusReport) -> str:
     """Return the text that ``noderotation status`` prints.
 
     The text is a table with one row for each NodePool, followed by the rotations in progress and by
     whatever blocks rotations. If anything is wrong, the present state and the next step come first.
     """
+    pools = report.pools
+    drift = report.drift
+    now = report.now
     header = ("POOL", "PHASE", "REASON", "NEXT", "LEFT", "DONE (UTC)")
     rows = [
         (
@@ -76,9 +75,17 @@ def status_text(
     drift = [each for each in drift if each.pool.name not in repairing or each.budgets.problem]
     head = [line for text in summary for line in _wrap_text(text, "")] + _drift_lines(drift)
     opening = present_lines({each.pool: each.present for each in pools}, now, _screen())
-    blocks = (opening, head, lines, list(_detail_lines(pools, now)))
+    standstill = [] if report.standstill is None else _wrap_text(report.standstill.message, "")
+    blocks = (
+        standstill,
+        opening,
+        gap_lines(report.gaps, _screen()),
+        head,
+        lines,
+        list(_detail_lines(pools, now)),
+    )
     lines = [line for block in blocks if block for line in (*block, "")]
-    foot = [line for note in notes for line in _wrap_text(f"note: {note}", "")]
+    foot = [line for note in report.notes for line in _wrap_text(f"note: {note}", "")]
     if any(s.policy for s in pools) and len(lines) + len(_LEGEND) + len(foot) <= SCREEN_HEIGHT:
         lines += _LEGEND
     return "\n".join(fit_lines([*lines, *foot], terminal_width())).rstrip()

@@ -19,6 +19,7 @@ from noderotation.output.comparison import comparison_lines, cost_sentence
 from noderotation.output.harms import harms_of
 from noderotation.output.layout import printable, table_lines
 from noderotation.output.pod_risks import risk_blocks
+from noderotation.output.protection import gap_sentences
 
 _MAX_SIMILAR_ROWS: Final = 8
 _LONG_PLAN: Final = 50
@@ -38,6 +39,7 @@ def plan_text(report: Report) -> str:
     blocks += [list(_problem_lines(pool)) for pool in plan.pools]
     blocks += risk_blocks(report)
     findings = [words.finding_line(row) for row in report.findings]
+    blocks.append(gap_sentences(report.gaps))
     blocks.append(findings + [f"note: {note}" for note in report.notes])
     blocks.append(list(filter(None, [words.cost_of_rotating_ahead(plan)])))
     blocks += [comparison_lines(report), list(words.later_expiries(plan))]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
-from forecast.recommended import DRIFT_BUDGET, RECOMMENDED_POLICY
+from forecast.recommended import RECOMMENDED_POLICY
 from noderotation.output.suggest.manifest import manifest_of
 from simulator.demo import manifests, schedule
 from simulator.demo.baseline import DEFAULT_BUDGET
@@ -37,9 +37,9 @@ WATCH_WAY_BACK: Final = (
 
 
 def recommended_set_up() -> SetUp:
-    """Return the recommended set-up. The shop's NodePool does not consolidate, so it needs no pause."""
+    """Return the recommended set-up. The hook server adds the disruption budget that blocks drift."""
     pool = manifests.node_pool(MAX_AGE + RESERVE)
-    pool["spec"]["disruption"]["budgets"] = [{"nodes": DEFAULT_BUDGET}, dict(DRIFT_BUDGET)]
+    pool["spec"]["disruption"]["budgets"] = [{"nodes": DEFAULT_BUDGET}]
     policy = manifests.policy()
     spec = manifest_of(replace(RECOMMENDED_POLICY, max_age=MAX_AGE))["spec"]
     spec["nodePoolSelector"] = policy["spec"]["nodePoolSelector"]

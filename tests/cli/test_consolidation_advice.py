@@ -15,9 +15,9 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from forecast.nodepool_budgets import pauses_of
 from hooks.cluster.responses import Json
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.budgets import pauses_of
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.policy.consolidation import paused_time
 from hooks.rotation.policy.windows import WEEKDAY_NAMES, occurrences

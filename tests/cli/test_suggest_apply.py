@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 from click.testing import Result
 
-from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster.connection import Connection
 from hooks.cluster.errors import Unavailable
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from tests.cli.conftest import Run
 from tests.cli.installed import Installed, put, written_name
 from tests.cli.test_doctor import DECORATOR, DEPLOYMENT, META_PODS, PODS, POLICIES, calls

@@ -10,7 +10,7 @@ from typing import Any
 import click
 import pytest
 
-from forecast.recommended import DRIFT_BUDGET
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from tests.cli.conftest import Run
 from tests.cli.installed import Installed, put, written_name
 from tests.cli.test_doctor import POLICIES, calls

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from forecast.recommended import DRIFT_BUDGET
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from tests.cli.conftest import Run
 from tests.cli.installed import put
 from tests.cli.test_suggest_apply import BY_HELM, OWN, PAUSE, refuse

@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from forecast.recommended import CHART_VALUES, DRIFT_BUDGET, RECOMMENDED_POLICY
+from forecast.recommended import CHART_VALUES, RECOMMENDED_POLICY
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import changed_settings
 from tests.docs.pages import ROOT

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from forecast.nodepool_budgets import budget_for
 from hooks import names
 from hooks.protocol.karpenter import parse_nodeclaim
 from hooks.protocol.nodepool_file import _FIELDS
+from hooks.rotation.disruption.budgets import budget_for
 from hooks.rotation.policy.consolidation import ALWAYS
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder

@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
-from forecast.consolidation_pause import time_after_window
-from forecast.recommended import DRIFT_BUDGET, RECOMMENDED_POLICY
+from forecast.recommended import RECOMMENDED_POLICY
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.rotation.disruption.consolidation_pause import time_after_window
 from hooks.rotation.model.policy import DEFAULT_POLICY, Policy
 from tests.forecast.dumps import Object, policy, pool
 from tests.forecast.test_suggest import suggested, with_changes

@@ -10,8 +10,9 @@ from typing import Any
 
 import pytest
 
-from forecast.nodepool_budgets import drift_budgets_of, parse_disruption
 from hooks import names
+from hooks.protocol.disruption import parse_disruption
+from hooks.rotation.disruption.budgets import drift_budgets_of
 from simulator.cluster.karpenter.disruption.budgets import allowed
 from tests.forecast.dumps import (
     KEPT,

@@ -44,6 +44,7 @@ def recommended_policy(pool: str, now: datetime) -> Object:
         "ageThreshold": "calendar",
         "rotateAhead": True,
         "rotateDrifted": True,
+        "manageBudgets": True,
         "surge": {"matchNodeRequirements": {"required": ["kubernetes.io/arch"]}},
     }
     return policy(pool) | {"spec": spec}

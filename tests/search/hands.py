@@ -191,6 +191,12 @@ class Hands:
         self.effect = Effect(claim=made)
         return made.obj
 
+    def patch_nodepool(self, name: str, ops: Sequence[Json]) -> Json:
+        raise AssertionError(f"a rotation has patched NodePool {name}: {ops}")
+
+    def patch_policy_status(self, name: str, ops: Sequence[Json]) -> Json:
+        raise AssertionError(f"a rotation has patched RotationPolicy {name}: {ops}")
+
     def patch_node(self, name: str, ops: Sequence[Json], *, dry_run: bool = False) -> Json:
         made = self._patched(self.one("nodes", name), ops)
         self.effect = None if dry_run else Effect(node=made)

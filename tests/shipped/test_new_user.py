@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from forecast.recommended import DRIFT_BUDGET
 from hooks.drain.consequences import PROBE_ANSWER
 from hooks.names import PROBE_POD
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from simulator.verdict.queries import ANCHOR, annotation
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.programs import aws_provider_source, source

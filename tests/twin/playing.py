@@ -12,12 +12,12 @@ from urllib.parse import urlsplit
 
 from typing_extensions import override
 
-from forecast.consolidation_pause import consolidation_pause
-from forecast.nodepool_budgets import parse_disruption
-from forecast.recommended import DRIFT_BUDGET
 from hooks.cluster import transport
 from hooks.names import ROTATE_NOW, STATE
+from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.rotation.disruption.consolidation_pause import consolidation_pause
 from hooks.rotation.model.policy import Policy
 from simulator.cluster.controller import Pace
 from simulator.cluster.durations import timedelta_of
@@ -236,12 +236,13 @@ class TwinStage(DirectStage):
 
 
 def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Object]:
+    is_managed = cluster.features.get("manageBudgets", False)
     if setup is Setup.TUNED:
         lifetime, drift_budgets = "Never", tuned.drift_budgets(cluster)
     elif setup is Setup.ALONE:
         lifetime, drift_budgets = go(cluster.lifetime), []
     else:
-        lifetime, drift_budgets = go(cluster.expire_after), [DRIFT_BUDGET]
+        lifetime, drift_budgets = go(cluster.expire_after), [] if is_managed else [DRIFT_BUDGET]
     grace = None if cluster.grace is None else go(cluster.grace)
     one_type = {"node.kubernetes.io/instance-type": ["c-4x-amd64-linux"]}
     pool = node_pool(name, Shape(lifetime=lifetime, grace=grace, allowed=one_type))
@@ -251,7 +252,7 @@ def _node_pool(cluster: Cluster, name: str, setup: Setup) -> tuple[Object, Objec
         "consolidateAfter": cluster.consolidate_after,
         "budgets": [*drift_budgets, {"nodes": "10%"}],
     }
-    if setup is Setup.NODEROTATION and cluster.pauses_consolidation:
+    if setup is Setup.NODEROTATION and cluster.pauses_consolidation and not is_managed:
         pool["spec"]["disruption"]["budgets"] += _pause_budgets(cluster, pool)
     machines = node_class(name)
     machines["spec"]["image"] = "first"

@@ -26,6 +26,13 @@
 {{- if $movesFirst }}
   {{- $paths = append $paths "manifests/overlays/move-first" }}
 {{- end }}
+{{- $managesBudgets := dig "enabled" false ($values.manageBudgets | default dict) }}
+{{- range $values.policies }}
+  {{- $managesBudgets = or $managesBudgets (eq (toString .manageBudgets) "true") }}
+{{- end }}
+{{- if $managesBudgets }}
+  {{- $paths = append $paths "manifests/overlays/manage-budgets" }}
+{{- end }}
 {{- $prometheus := $values.prometheus | default dict }}
 {{- if $prometheus.url }}
   {{- $paths = append $paths "manifests/overlays/holds" }}

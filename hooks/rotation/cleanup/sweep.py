@@ -21,7 +21,8 @@ from hooks.rotation.state.closed_nodes import closed_since
 from hooks.rotation.state.records import protecting_claims
 from hooks.rotation.successor.placeholder import label_value
 
-# The `freeze` annotation belongs to the user and is not listed.
+# The `freeze` annotation belongs to the user and is not listed. `managed-budgets` stays as long as the
+# disruption budgets that it identifies.
 POOL_KEYS: Final = (
     names.LAST_FAILURE_AT,
     names.DUE_BEFORE,
@@ -39,6 +40,7 @@ POOL_KEYS: Final = (
     names.RETURNS,
     names.SLOW_ANYWHERE,
     names.MOVE_CHECK,
+    names.BUDGETS_REFUSED,
     names.DRIFT_PROBE,
     names.REGISTERED_SINCE,
     names.AHEAD_UNTIL,

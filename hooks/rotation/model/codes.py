@@ -25,6 +25,7 @@ class ObjectCode(StrEnum):
     STATIC_NODEPOOL = "StaticNodePool"
     BUILT_IN_NODEPOOL = "BuiltInNodePool"
     DRIFT_OUTSIDE_WINDOWS = "DriftOutsideWindows"
+    CONSOLIDATION_NOT_PAUSED = "ConsolidationNotPaused"
     KARPENTER_REPLACES_DRIFTED = "KarpenterReplacesDrifted"
     DRIFTED_NODES_STAY = "DriftedNodesStay"
     DISRUPTION_BUDGET_INVALID = "DisruptionBudgetInvalid"

@@ -188,6 +188,8 @@ class PoolGauges:
     soaking_moves: int = 0
     """The number of old nodes that are only kept as the way back, because all their Pods have moved."""
     move_not_permitted: bool = False
+    unprotected: bool = False
+    """Whether the NodePool lacks disruption budgets that its policy relies on. A dry run relies on none."""
     drift_loop: bool = False
     ahead: int = 0
     """The number of NodeClaims that are planned to be rotated before they are due."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from hooks import names
+from hooks.rotation.model.disruption import Disruption
 from hooks.rotation.model.durations import ALWAYS, ZERO
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.lane import Lane
@@ -96,8 +97,9 @@ class Pool:
     """A message if the NodePool's latest nodes failed to join the cluster, and otherwise None."""
     not_registering_since: ParsedTime = None
     """When the ``NodeRegistrationHealthy`` condition turned False, or None if the condition is not False."""
+    disruption: Disruption = field(default_factory=Disruption)
     drift_is_held: bool = False
-    """Whether the NodePool's disruption budgets never allow Karpenter to replace a drifted node."""
+    """Whether the disruption budgets never let Karpenter replace a Drifted node. A renewed block counts."""
     rejects_hostname_preference: bool = field(default=False, compare=False)
     """Whether Karpenter may be older than 1.5, and so ignore a Pod with a preferred term on the hostname."""
 

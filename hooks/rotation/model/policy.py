@@ -132,6 +132,7 @@ class Policy:
     drift_soak: timedelta | None = None
     drift_deadline: timedelta | None = None
     repairs_outside_windows: bool = False
+    manage_budgets: bool = False
     rotate_ahead: bool = False
     safety: Safety = Safety()
     pre_pull: PrePull | None = None

@@ -19,6 +19,6 @@ def with_template_warning(advice: str, pool: Pool) -> str:
     if pool.drift_is_held:
         return f"{advice} A template change drifts every node."
     return (
-        f"{advice} A template change drifts every node, so first add the NodePool disruption budget"
-        ' {nodes: "0", reasons: [Drifted]} and set rotateDrifted.'
+        f"{advice} A template change drifts every node, so first block Karpenter's drift with"
+        " rotateDrifted and manageBudgets."
     )

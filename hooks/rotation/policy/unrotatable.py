@@ -73,9 +73,10 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
     if pool.built_in:
         yield warning(
             ObjectCode.BUILT_IN_NODEPOOL,
-            "This NodePool is built into EKS Auto Mode, and AWS does not support changes to it. "
-            "noderotation tries to rotate its nodes anyway, and `noderotation doctor` tests whether "
-            "that is allowed. To be safe, create your own NodePool with the same nodeClassRef.",
+            "This NodePool is built into EKS Auto Mode, and AWS does not support changes to it. It is "
+            "therefore not protected: Karpenter replaces its nodes at any hour when AWS publishes an "
+            "image. noderotation tries to rotate its nodes anyway, and `noderotation doctor` tests "
+            "whether that is allowed. Create your own NodePool with the same nodeClassRef.",
         )
     if pool.nodes_opt_out:
         yield warning(
@@ -103,15 +104,6 @@ def unrotatable_findings(policy: Policy, pool: Pool) -> Iterator[Finding]:
         )
     if pool.drift_is_held and not policy.rotate_drifted:
         yield drifted_nodes_stay(pool)
-    if policy.rotate_drifted and not (pool.drift_is_held or pool.built_in):
-        yield warning(
-            ObjectCode.DRIFT_OUTSIDE_WINDOWS,
-            "The NodePool's disruption budgets let Karpenter replace drifted nodes outside the "
-            'maintenance windows. Add the budget {nodes: "0", reasons: [Drifted]} without a '
-            "schedule, and keep the existing budgets. If the NodePool lists no budgets, also add "
-            'Karpenter\'s default, {nodes: "10%"}.',
-            "spec.disruption.budgets",
-        )
     conflicting = [
         f"{requirement.key} (minValues: {requirement.min_values})"
         for requirement in pool.requirements

@@ -13,6 +13,7 @@ from operator import attrgetter
 from typing import Final
 
 from hooks.rotation.context import View
+from hooks.rotation.disruption.protection import protection_gap
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
 from hooks.rotation.model.durations import SECOND, ZERO, elapsed
 from hooks.rotation.model.holds import Hold
@@ -117,6 +118,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         halt=halt_of(pool, policy),
         halt_urgent=is_halt_urgent(view),
         move_not_permitted=policy.move_first and bool(pool.move_problem),
+        unprotected=not policy.dry_run and protection_gap(pool, policy, now) is not None,
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
         ahead=ahead,

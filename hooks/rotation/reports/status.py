@@ -6,12 +6,15 @@ NodeClaim on each change. No rotation decision depends on the status.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
+from types import MappingProxyType
 from typing import Final
 
 from hooks.rotation.checks.successor_pools import successor_pool_findings
+from hooks.rotation.disruption.protection import protection_findings
 from hooks.rotation.model.codes import Finding
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodepool import Pool
@@ -31,9 +34,13 @@ from hooks.rotation.reports.ready_condition import (
     group_selected_pools,
 )
 from hooks.rotation.reports.trouble_conditions import (
+    HALTED,
+    RETURNED,
+    UNPROTECTED,
     TroubleCondition,
     compute_halted_condition,
     compute_returned_condition,
+    compute_unprotected_condition,
 )
 from hooks.rotation.reports.verifications import canary_of, pending_verifications
 from hooks.rotation.state.halt import halt_of
@@ -109,6 +116,7 @@ class PolicyStatus:
     """A short name, such as "dryRun", for each obstacle that blocks rotations in the policy's NodePools."""
     halted: TroubleCondition | None = None
     returned: TroubleCondition | None = None
+    unprotected: TroubleCondition | None = None
 
 
 def status_of(
@@ -119,13 +127,12 @@ def status_of(
     now: datetime,
     *,
     suspended: bool = False,
-    shown_halted: PreviousCondition | None = None,
-    shown_returned: PreviousCondition | None = None,
+    troubles: Mapping[str, PreviousCondition] = MappingProxyType({}),
 ) -> PolicyStatus:
     """Return the status of the RotationPolicy ``policy``.
 
     ``policies`` must contain all RotationPolicies. ``shown`` is the previous Ready condition, if any, and
-    ``shown_halted`` and ``shown_returned`` are the previous Halted and Returned conditions.
+    ``troubles`` has the other previous conditions, by type.
     """
     # `pools` can be in any order, and need not include NodePools that no selector of the policy matches.
     policy_standing = group_selected_pools(policy, policies, pools)
@@ -153,8 +160,9 @@ def status_of(
         pools=tuple(_pool_status(policy, pool, now, shared) for pool in listed),
         ready=compute_ready_condition(policy_standing, shown, now, suspended=suspended),
         held_by=tuple(sorted({hold.word for hold in holds})),
-        halted=compute_halted_condition(policy_standing, shown_halted, now),
-        returned=compute_returned_condition(policy_standing, shown_returned, now),
+        halted=compute_halted_condition(policy_standing, troubles.get(HALTED), now),
+        returned=compute_returned_condition(policy_standing, troubles.get(RETURNED), now),
+        unprotected=compute_unprotected_condition(policy_standing, troubles.get(UNPROTECTED), now),
         resync_after=MAX_RESYNC_DELAY
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),
@@ -199,6 +207,7 @@ def _pool_status(
     pool_findings = (
         *findings(Timetable(policy, pool, now), (), now),
         *unrotatable_findings(policy, pool),
+        *protection_findings(policy, pool, now),
         *shared,
     )
     return replace(

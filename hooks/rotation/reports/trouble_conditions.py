@@ -1,4 +1,4 @@
-"""Computes the Halted and Returned conditions of a RotationPolicy.
+"""Computes the Halted, Returned and Unprotected conditions of a RotationPolicy.
 
 Each is present, with the status True, only while one of the policy's NodePools has that trouble.
 """
@@ -10,10 +10,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from hooks import names
+from hooks.rotation.disruption.protection import protection_gap
 from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.policy import Policy
+from hooks.rotation.model.reasons import Reason
 from hooks.rotation.reports.ready_condition import (
     CONDITION_TRUE,
     MAX_MESSAGE_LENGTH,
@@ -26,6 +29,8 @@ HALTED: Final = "Halted"
 """The ``type`` of the condition about halted NodePools."""
 RETURNED: Final = "Returned"
 """The ``type`` of the condition about moves that went back."""
+UNPROTECTED: Final = "Unprotected"
+"""The ``type`` of the condition about NodePools that lack disruption budgets."""
 _MAX_DESCRIBED_POOLS: Final = 3
 """The number of NodePools that a message describes in full. Further NodePools are only named."""
 _MAX_CAUSE_LENGTH: Final = 700
@@ -35,6 +40,7 @@ _MAX_CAUSE_LENGTH: Final = 700
 class TroubleCondition:
     """A condition to write to a RotationPolicy's status. ``since`` is its ``lastTransitionTime``."""
 
+    reason: str
     message: str
     since: datetime
 
@@ -55,7 +61,9 @@ def compute_halted_condition(
         for pool in standing.governed
         if (failures := halt_of(pool, policy)) is not None
     }
-    return _condition(descriptions, "These NodePools are halted too", shown, now)
+    return _condition(
+        names.VERIFICATION_HAS_FAILED, descriptions, "These NodePools are halted too", shown, now
+    )
 
 
 def compute_returned_condition(
@@ -68,7 +76,26 @@ def compute_returned_condition(
     descriptions = {
         pool.name: _describe_returns(pool) for pool in standing.governed if pool.returns.standing
     }
-    return _condition(descriptions, "Moves went back in these NodePools too", shown, now)
+    about_others = "Moves went back in these NodePools too"
+    return _condition(Reason.MOVE_RETURNED.value, descriptions, about_others, shown, now)
+
+
+def compute_unprotected_condition(
+    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
+) -> TroubleCondition | None:
+    """Return the Unprotected condition, or None if every NodePool has the budgets that the policy needs.
+
+    ``shown`` is the previous Unprotected condition, if any. The reason is that of the first NodePool.
+    """
+    policy = standing.policy
+    if not isinstance(policy, Policy):
+        return None
+    gaps = {p.name: gap for p in standing.governed if (gap := protection_gap(p, policy, now))}
+    if not gaps:
+        return None
+    reason = next(iter(gaps.values())).obstacle.value
+    descriptions = {name: f"It is not protected. {gap.message}" for name, gap in gaps.items()}
+    return _condition(reason, descriptions, "These NodePools are not protected either", shown, now)
 
 
 def _describe_returns(pool: Pool) -> str:
@@ -89,6 +116,7 @@ def _describe_returns(pool: Pool) -> str:
 
 
 def _condition(
+    reason: str,
     descriptions: Mapping[str, str],
     about_others: str,
     shown: PreviousCondition | None,
@@ -103,4 +131,4 @@ def _condition(
     if others:
         parts.append(f"{about_others}: {format_name_list(others)}.")
     since = shown.since if shown is not None and shown.status == CONDITION_TRUE else now
-    return TroubleCondition(" ".join(parts)[:MAX_MESSAGE_LENGTH], since)
+    return TroubleCondition(reason, " ".join(parts)[:MAX_MESSAGE_LENGTH], since)

@@ -8,6 +8,7 @@ from dataclasses import fields, is_dataclass
 from datetime import datetime
 
 from hooks.rotation.health.recovery import time_to_recover
+from hooks.rotation.model.disruption import ManagedBudgets
 from hooks.rotation.model.durations import add_clamped, format_timestamp
 from hooks.rotation.model.holds import Hold
 from hooks.rotation.model.images import PullRecord
@@ -40,7 +41,8 @@ def to_annotation(
     | Hold
     | MoveState
     | Returns
-    | UrgentRequest,
+    | UrgentRequest
+    | ManagedBudgets,
 ) -> str:
     """Return the record as compact JSON, without the fields that have their default values."""
     return json.dumps(_to_json(record), separators=(",", ":"))

@@ -237,6 +237,19 @@ spec:
               to apply, run `noderotation doctor {{ $labels.nodepool }}`.
             runbook_url: docs/runbook.md#noderotationmovenotpermitted
 
+        - alert: NodeRotationNotProtected
+          expr: max by (nodepool) (noderotation_unprotected) == 1
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: NodePool {{ $labels.nodepool }} is not protected.
+            description: >-
+              NodePool {{ $labels.nodepool }} lacks disruption budgets that its RotationPolicy relies on. Karpenter can
+              replace Drifted nodes at any hour, or consolidate nodes during a rotation. To see why, and what to do, run
+              `noderotation status {{ $labels.nodepool }}`.
+            runbook_url: docs/runbook.md#noderotationnotprotected
+
         - alert: NodeRotationNotificationFailed
           # The second part finds a failure at the start of a process, before its first scrape.
           expr: |

@@ -8,6 +8,7 @@ resources:
   - ../../hooks
   - ../../metacontroller
   - ../move-first
+  - ../manage-budgets
   - ../drain-cert-manager
 components:
   - ../../images

@@ -23,6 +23,7 @@ from noderotation.output.answers.window import window_sentences
 from noderotation.output.comparison import cost_sentence, hours_sentence, measures_table
 from noderotation.output.harms import harms_of
 from noderotation.output.layout import GAP, Block, Items, Table
+from noderotation.output.protection import gap_groups
 
 _MAX_NAMED: Final = 2
 
@@ -181,6 +182,7 @@ def after_change(report: Report, pool: str | None) -> Iterator[Block]:
         rows = [f"Worst finding ({worst.code}): {worst.message}", *filter(None, [worst.advice])]
         rows += (f"Also ({harm.code}): {harm.message}" for harm in harms)
         yield Items("finding", rows, wanted=2, is_urgent=True)
+    yield _unprotected(report)
     if drift := parts.drift_headline(report):
         yield Items("finding", [drift], is_urgent=True)
     yield Items("finding", list(words.later_expiries(report.plan)), is_urgent=True)
@@ -250,11 +252,21 @@ def _findings(report: Report) -> Iterator[Block]:
         yield Items("finding", [f"Worst finding ({worst.code}): {worst.message}"], required=1)
         yield Items("", [worst.advice] if worst.advice else [], wanted=3, is_urgent=True)
         yield Items("finding", [f"Also ({harm.code}): {harm.message}" for harm in harms], wanted=2)
+    yield _unprotected(report)
     if drift := parts.drift_headline(report):
         yield GAP
         yield Items("finding", [drift], required=1)
         if advice := drift_outlook.advice(report.drift):
             yield Items("finding", [advice], wanted=3, is_urgent=True)
+
+
+def _unprotected(report: Report) -> Items:
+    """Return a short line for each cause. ``status`` and ``plan --all`` have the advice."""
+    rows = [
+        f"{subject} {gap.why} See `noderotation status`."
+        for subject, gap in gap_groups(report.gaps)
+    ]
+    return Items("finding", rows, required=1, is_urgent=True)
 
 
 def _remarks(report: Report, *, complete: bool) -> list[Block]:

@@ -15,7 +15,6 @@ from hooks.rotation.policy.windows import day_names, format_clock
 
 Fields: TypeAlias = dict[str, Any]
 _OFF: Final = {"enabled": False}
-_LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 def manifest_of(policy: Policy, stored: Policy | None = None) -> Fields:
@@ -65,7 +64,7 @@ def with_inert_parts(manifest: Fields, original: Mapping[str, Any]) -> Fields:
     for key in ("labels", "annotations"):
         written = original["metadata"].get(key)
         if isinstance(written, dict) and original["metadata"]["name"] == metadata["name"]:
-            metadata[key] = {k: v for k, v in written.items() if k != _LAST_APPLIED}
+            metadata[key] = {k: v for k, v in written.items() if k != names.LAST_APPLIED}
     return manifest | {"metadata": {k: v for k, v in metadata.items() if v}, "spec": spec}
 
 
@@ -93,6 +92,7 @@ def _settings(policy: Policy) -> Fields:
         "minRotationChances": policy.chances,
         "suspend": policy.suspend,
         "dryRun": policy.dry_run,
+        "manageBudgets": policy.manage_budgets,
         "rotateAhead": policy.rotate_ahead,
         "rotateDrifted": policy.rotate_drifted,
         "drift": {

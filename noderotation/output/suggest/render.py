@@ -14,6 +14,7 @@ from forecast.suggest.steps import Step
 from forecast.suggest.suggestion import Suggestion
 from forecast.suggest.tuning import SLOWDOWN
 from forecast.wording import counted, local, named_pools
+from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.durations import ZERO, format_human_duration
 from hooks.rotation.model.policy import DEFAULT_POLICY
@@ -25,6 +26,7 @@ from noderotation.output.compact_yaml import yaml_line, yaml_lines
 from noderotation.output.comparison import MEASURES, measure_fields, measure_rows
 from noderotation.output.layout import SCREEN_HEIGHT, Screen, printable, table_lines
 from noderotation.output.members import finding_fields, node_fields
+from noderotation.output.protection import gap_sentences
 from noderotation.output.suggest.manifest import (
     Fields,
     changed_settings,
@@ -77,9 +79,7 @@ def _document(suggestion: Suggestion, draft: Draft) -> Iterator[str]:
     comments["  jobs:"] = _jobs_caveat(draft)
     savings = _describe_savings(suggestion, draft.names)
     comments["  maxAge:" if draft.policy.max_age else "  ageThreshold:"] = " ".join(savings)
-    if not (suggestion.request.window or draft.origin) and draft.policy.windows == (
-        DEFAULT_WINDOW,
-    ):
+    if not (suggestion.request.hours or draft.origin) and draft.policy.windows == (DEFAULT_WINDOW,):
         comments["spec:"] = "the default hours; see --days, --start, --end, --timezone"
     for line in yaml_lines(policy_manifest(suggestion, draft)):
         comment = comments.get(line.partition(":")[0] + ":")
@@ -158,6 +158,7 @@ def _detail_lines(
     suggestion: Suggestion, steps: Sequence[Step], unsolved: Sequence[str]
 ) -> list[str]:
     decisions = (
+        *_describe_gaps(suggestion),
         *_describe_left_out(suggestion),
         *_describe_edits(suggestion),
         *suggestion.drift,
@@ -198,6 +199,9 @@ def _comparison_lines(suggestion: Suggestion) -> list[str]:
     expiries = next(label for attribute, _, label in MEASURES if attribute == "expired")
     rows = [row for row in measure_rows(comparison) if row.label != expiries]
     benefits = [row for row in rows if row.verdict == "better" and not row.is_cost]
+    # A new image would drain the nodes of such a NodePool at any hour, which no forecast can count.
+    if any(gap.drift for gap in suggestion.gaps.values()):
+        benefits = [row for row in benefits if "working hours" not in row.label]
     # What happens to the workloads matters most.
     benefits.sort(key=lambda row: not row.label.startswith("Workloads that"))
     shown = (*benefits[:_BENEFITS_SHOWN], *(row for row in rows if row.is_cost))
@@ -245,6 +249,14 @@ def _expiry_verdict(suggestion: Suggestion) -> str:
     if count == suggestion.expiring_today and suggestion.is_strengthened:
         text += f" The changes help if rotations take {SLOWDOWN - 1:.0%} longer than usual."
     return text
+
+
+def _describe_gaps(suggestion: Suggestion) -> list[str]:
+    """Return what the comparison does not count, because Karpenter can do it at any time."""
+    # The other gaps have a note or a finding of their own.
+    return gap_sentences(
+        {name: gap for name, gap in suggestion.gaps.items() if gap.obstacle is Obstacle.BUILT_IN}
+    )
 
 
 def _describe_left_out(suggestion: Suggestion) -> Iterator[str]:
@@ -418,6 +430,7 @@ def suggestion_json(suggestion: Suggestion) -> dict[str, object]:
             "failureRate": slow.failure_rate,
         },
         "notes": [
+            *_describe_gaps(suggestion),
             *_describe_edits(suggestion),
             *suggestion.drift,
             *filter(None, map(_jobs_caveat, suggestion.drafts)),

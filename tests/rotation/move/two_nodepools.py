@@ -8,8 +8,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from functools import partial
 
-from forecast.recommended import DRIFT_BUDGET
 from hooks import names
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from simulator.cluster.controllers.podstatus import unready
 from simulator.cluster.objects import annotations_of, labels_of, name_of

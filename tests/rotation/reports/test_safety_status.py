@@ -32,7 +32,9 @@ LOOP = DriftProbe("api-1", EARLIER, looping="api-2")
 def status(
     *pools: Pool, policy: Policy = POLICY, shown: PreviousCondition | None = None
 ) -> PolicyStatus:
-    return status_of(policy, (policy,), pools, None, NOW, shown_halted=shown)
+    return status_of(
+        policy, (policy,), pools, None, NOW, troubles={"Halted": shown} if shown else {}
+    )
 
 
 def test_a_halt_is_described_in_its_own_condition_and_leaves_the_policy_ready() -> None:

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from forecast.recommended import DRIFT_BUDGET
 from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import manifest_of
 from simulator.demo import manifests, schedule

@@ -1,4 +1,4 @@
-"""Work out when a NodePool should pause consolidation. ``check`` and ``suggest`` both print the result.
+"""Work out when a NodePool should pause consolidation. The hook server and the commands share the result.
 
 A successor is half empty during a move. Without the pause, Karpenter can fill it with the Pods of a healthy
 node, and those Pods have no way back.
@@ -7,15 +7,18 @@ node, and those Pods have no way back.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 
-from forecast.nodepool_budgets import MAX_BUDGETS, Disruption, budget_for, pauses_of
+from hooks.rotation.disruption.budgets import budget_for, pauses_of
+from hooks.rotation.model.disruption import MAX_BUDGETS, Disruption
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
 from hooks.rotation.model.policy import Policy
 from hooks.rotation.model.urgent import OVERTIME
 from hooks.rotation.policy.consolidation import ALWAYS, Pause, missing_pauses, paused_time
 from hooks.rotation.policy.schedule import expected_drain_time, max_rotation_time
+from hooks.rotation.policy.windows import Windows
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +39,7 @@ class ConsolidationPause:
     @property
     def weekly(self) -> timedelta:
         """For how long in each week the existing and the added budgets pause consolidation."""
-        return paused_time((*self.existing, *self.missing))
+        return _paused_time((*self.existing, *self.missing))
 
     @property
     def is_permanent(self) -> bool:
@@ -62,10 +65,34 @@ def consolidation_pause(
     after = time_after_window(policy, grace)
     room = MAX_BUDGETS - len(disruption.budgets)
     existing = tuple(pauses_of(disruption.budgets))
-    missing = missing_pauses(policy.windows, after, existing, now, limit=room)
+    missing = _missing_on_day(policy.windows, after, existing, now.toordinal(), room)
     if not missing:
         return None
     return ConsolidationPause(existing, missing, after, fits=room > 0)
+
+
+def weekly_pauses(
+    policy: Policy, grace: ParsedDuration, now: datetime, *, limit: int
+) -> tuple[Pause, ...]:
+    """Return at most ``limit`` pauses around the windows, or none if they would never let consolidation run.
+
+    Giving up consolidation for good costs money, so only the user may choose that.
+    """
+    after = time_after_window(policy, grace)
+    pauses = _missing_on_day(policy.windows, after, (), now.toordinal(), limit)
+    return () if _paused_time(pauses) == ALWAYS.duration else pauses
+
+
+# Both functions go through every minute of a week, and each sync of a NodePool needs their results.
+_paused_time = lru_cache(maxsize=256)(paused_time)
+
+
+@lru_cache(maxsize=256)
+def _missing_on_day(
+    windows: Windows, after: timedelta, existing: tuple[Pause, ...], day: int, limit: int
+) -> tuple[Pause, ...]:
+    midnight = datetime.fromordinal(day).replace(tzinfo=UTC)
+    return missing_pauses(windows, after, existing, midnight, limit=limit)
 
 
 def time_after_window(policy: Policy, grace: ParsedDuration) -> timedelta:

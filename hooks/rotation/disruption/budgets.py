@@ -9,45 +9,21 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from forecast.cron import DAYS, Cron, parse_cron
+from hooks.rotation.disruption.cron import DAYS, Cron, parse_cron
+from hooks.rotation.model.disruption import DEFAULT_NODES, DRIFTED, UNDERUTILIZED, Disruption
 from hooks.rotation.model.durations import NEVER, ZERO, add_clamped, parse_karpenter_duration
 from hooks.rotation.policy.consolidation import ALWAYS, Pause
 from hooks.rotation.policy.windows import Windows, occurrences
 
-MAX_BUDGETS: Final = 50
-"""The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
-DRIFTED: Final = "Drifted"
-_UNDERUTILIZED: Final = "Underutilized"
+DRIFT_BUDGET: Final[dict[str, object]] = {"nodes": "0", "reasons": [DRIFTED]}
+"""The disruption budget with which a user leaves Drifted nodes to noderotation for good."""
 _LONGEST_PAUSE: Final = timedelta(days=100)
 _FORTNIGHT: Final = timedelta(days=14)
-_DEFAULT_NODES: Final = "10%"
-
-
-@dataclass(frozen=True, slots=True)
-class Disruption:
-    """A NodePool's ``spec.disruption``, with Karpenter's defaults applied."""
-
-    consolidates: bool
-    """Whether Karpenter may drain underutilized nodes, as opposed to only empty nodes or none."""
-    budgets: tuple[object, ...]
-    """The disruption budgets, as they are written in the NodePool."""
-
-
-def parse_disruption(nodepool: object) -> Disruption:
-    """Return the disruption settings of a NodePool manifest, or Karpenter's defaults for None."""
-    settings = _member(_member(nodepool, "spec"), "disruption")
-    budgets = _member(settings, "budgets")
-    return Disruption(
-        consolidates=_member(settings, "consolidationPolicy") != "WhenEmpty"
-        and _member(settings, "consolidateAfter") != "Never",
-        budgets=tuple(budgets) if isinstance(budgets, list) else ({"nodes": _DEFAULT_NODES},),
-    )
 
 
 class _Budget(NamedTuple):
@@ -113,21 +89,33 @@ class DriftBudgets(NamedTuple):
 _BLOCKED: Final = DriftBudgets((_Budget(0, is_percentage=False),))
 
 
-def drift_budgets_of(disruption: Disruption | None) -> DriftBudgets:
-    """Return the budgets that apply to drift. None stands for Karpenter's defaults."""
+def drift_budgets_of(disruption: Disruption) -> DriftBudgets:
+    """Return the budgets that apply to drift."""
     return _budgets_for(disruption, DRIFTED)
 
 
-def pauses_consolidation(disruption: Disruption | None, start: datetime, end: datetime) -> bool:
+def blocks_drift(budget: object) -> bool:
+    """Return whether a disruption budget stops Karpenter from ever replacing Drifted nodes."""
+    is_zero = str(_member(budget, "nodes")) in {"0", "0%"}
+    return is_zero and not _member(budget, "schedule") and _applies(budget, DRIFTED)
+
+
+def active_until(budget: object, now: datetime) -> datetime | None:
+    """Return until when, at least, a disruption budget is active, or None if it is inactive or invalid."""
+    parsed = _parse_budget(budget)
+    return None if isinstance(parsed, str) else parsed.active_until(now)
+
+
+def pauses_consolidation(disruption: Disruption, start: datetime, end: datetime) -> bool:
     """Return whether Karpenter drains no underutilized node between the two times."""
-    if disruption is not None and not disruption.consolidates:
+    if not disruption.consolidates:
         return True
-    return _budgets_for(disruption, _UNDERUTILIZED).pause_end(start) >= end
+    return _budgets_for(disruption, UNDERUTILIZED).pause_end(start) >= end
 
 
-def _budgets_for(disruption: Disruption | None, reason: str) -> DriftBudgets:
+def _budgets_for(disruption: Disruption, reason: str) -> DriftBudgets:
     budgets = []
-    for number, written in enumerate((disruption or parse_disruption(None)).budgets):
+    for number, written in enumerate(disruption.budgets):
         budget = _parse_budget(written)
         if isinstance(budget, str):
             problem = f"spec.disruption.budgets[{number}] {budget}"
@@ -147,7 +135,7 @@ def _leave_no_gap(pauses: tuple[_Budget, ...]) -> bool:
 
 def pauses_of(budgets: Iterable[object]) -> Iterator[Pause]:
     """Yield a pause for each budget that stops the consolidation of underutilized nodes in every week."""
-    for budget in (_parse_budget(each) for each in budgets if _applies(each, _UNDERUTILIZED)):
+    for budget in (_parse_budget(each) for each in budgets if _applies(each, UNDERUTILIZED)):
         if isinstance(budget, str) or budget.amount:
             continue
         if (cron := budget.schedule) is None:
@@ -166,23 +154,28 @@ def without_drift_block(budgets: Iterable[object]) -> Iterator[object]:
             yield written
             continue
         reasons = _member(written, "reasons")
-        others = reasons if isinstance(reasons, list) else ["Empty", _UNDERUTILIZED]
+        others = reasons if isinstance(reasons, list) else ["Empty", UNDERUTILIZED]
         if others := [reason for reason in others if reason != DRIFTED]:
             yield {"nodes": "0", "reasons": others}
 
 
-def budget_for(pause: Pause, reason: str = _UNDERUTILIZED) -> dict[str, object]:
+def budget_for(pause: Pause, reason: str = UNDERUTILIZED) -> dict[str, object]:
     """Return the disruption budget that stops Karpenter's disruptions for ``reason`` during the pause."""
     budget: dict[str, object] = {"nodes": "0", "reasons": [reason]}
     if pause == ALWAYS:
         return budget
-    names = [DAYS[(day + 1) % len(DAYS)] for day in pause.days]
-    days = "*" if len(names) == len(DAYS) else ",".join(names)
-    times = " ".join(",".join(map(str, values)) for values in (pause.minutes, pause.hours))
     # Karpenter's CRD accepts only hours and minutes here.
     hours, minutes = divmod(pause.duration // timedelta(minutes=1), 60)
     duration = (f"{hours}h" if hours else "") + (f"{minutes}m" if minutes else "")
-    return budget | {"schedule": f"{times} * * {days}", "duration": duration}
+    return budget | {"schedule": schedule_of(pause), "duration": duration}
+
+
+def schedule_of(pause: Pause) -> str:
+    """Return the cron schedule on which the pause begins."""
+    names = [DAYS[(day + 1) % len(DAYS)] for day in pause.days]
+    days = "*" if len(names) == len(DAYS) else ",".join(names)
+    times = " ".join(",".join(map(str, values)) for values in (pause.minutes, pause.hours))
+    return f"{times} * * {days}"
 
 
 def _member(value: object, name: str) -> object:
@@ -198,7 +191,7 @@ def _applies(budget: object, reason: str) -> bool:
 def _parse_budget(budget: object) -> _Budget | str:
     """Return the budget, or else what is wrong with it, in words that follow the budget's name."""
     nodes, schedule, duration = (_member(budget, key) for key in ("nodes", "schedule", "duration"))
-    size = re.fullmatch(r"([0-9]{1,18})(%?)", _DEFAULT_NODES if nodes is None else str(nodes))
+    size = re.fullmatch(r"([0-9]{1,18})(%?)", DEFAULT_NODES if nodes is None else str(nodes))
     if size is None:
         return f'has nodes: "{nodes}". Write a number or a percentage, such as "2" or "10%".'
     always = _Budget(int(size[1]), bool(size[2]))

@@ -1,0 +1,241 @@
+"""Computes the disruption budgets that noderotation keeps in a NodePool, under ``spec.manageBudgets``.
+
+The result depends only on the policies, the NodePools and the clock. The drift block is a lease: its schedule
+names one date, so Karpenter replaces Drifted nodes again if the hook server stops renewing it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from enum import StrEnum
+from typing import Final
+
+from hooks.rotation.disruption.budgets import active_until, schedule_of
+from hooks.rotation.disruption.consolidation_pause import (
+    can_pause,
+    time_after_window,
+    weekly_pauses,
+)
+from hooks.rotation.model.disruption import (
+    DEFAULT_BUDGETS,
+    MAX_BUDGETS,
+    BudgetPurpose,
+    Disruption,
+    ManagedBudgets,
+    OwnBudget,
+)
+from hooks.rotation.model.durations import MAX_CLOCK_SKEW, NEVER, add_clamped, format_go_duration
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.policy.findings import fatal_findings
+from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
+from hooks.rotation.policy.schedule import compute_schedule
+from hooks.rotation.policy.unrotatable import is_retired
+from hooks.rotation.policy.windows import DAY, occurrences
+
+Policies = tuple[Policy | InvalidPolicy, ...]
+
+MAX_RESTORATIONS: Final = 3
+"""How often in a day noderotation adds its entries again after another tool has removed them."""
+_RENEWALS_PER_LEASE: Final = 7
+_HOUR: Final = timedelta(hours=1)
+
+
+class Obstacle(StrEnum):
+    """Why a NodePool lacks disruption budgets. The values are reasons of a RotationPolicy's condition."""
+
+    BUILT_IN = "BuiltInNodePool"
+    LISTED = "BudgetsInManifest"
+    NOT_MANAGED = "BudgetsNotManaged"
+    DRY_RUN = "DryRun"
+    REMOVED = "BudgetsRemoved"
+    # The hook server still writes what it can in spite of the following.
+    REFUSED = "PatchRefused"
+    CANNOT_ROTATE = "CannotRotate"
+    NO_ROOM = "TooManyBudgets"
+    NOT_WRITTEN = "BudgetsNotWritten"
+
+
+@dataclass(frozen=True, slots=True)
+class BudgetChange:
+    """The values for one patch of a NodePool."""
+
+    budgets: tuple[object, ...]
+    record: ManagedBudgets | None
+    """The value of the ``managed-budgets`` annotation. None removes the annotation."""
+
+
+def obstacle_to_writing(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
+    """Return why the hook server adds no budgets to the NodePool, or None if it tries to."""
+    if pool.built_in:
+        return Obstacle.BUILT_IN
+    if pool.disruption.listed_by:
+        return Obstacle.LISTED
+    if not policy.manage_budgets:
+        return Obstacle.NOT_MANAGED
+    if policy.dry_run:
+        return Obstacle.DRY_RUN
+    restorations = len(_recent_restorations(pool.disruption, now))
+    if restorations >= MAX_RESTORATIONS and _were_removed(pool.disruption):
+        return Obstacle.REMOVED
+    return None
+
+
+def why_not_rotated(pool: Pool, policy: Policy, now: datetime) -> str:
+    """Return why the policy can never replace the NodePool's nodes, as a clause, or "" if it can."""
+    if is_retired(pool) and policy.successor_pools is None:
+        return "it has a limit of 0"
+    if pool.static and not policy.may_forgo_successor:
+        return "it has a fixed number of nodes, and the policy lacks strategy: Recreate"
+    if fatal := fatal_findings(policy, pool, compute_schedule(policy, pool, now)):
+        return f"the policy has the fatal finding {fatal[0].code}"
+    return ""
+
+
+def depends_on_other_pools(pool: Pool, policies: Policies, now: datetime) -> bool:
+    """Return whether a sync must list the NodePools, to begin or to end a pause that they share."""
+    if not any(isinstance(each, Policy) and each.manage_budgets for each in policies):
+        return False
+    if exposed_until([pool], policies, now) is not None:
+        return True
+    has_pause = pool.disruption.own_for(BudgetPurpose.PAUSE) is not None
+    return has_pause and not pool.is_frozen(now)
+
+
+def exposed_until(pools: Iterable[Pool], policies: Policies, now: datetime) -> datetime | None:
+    """Return until when one of the NodePools may have an untested successor outside its weekly pause.
+
+    Karpenter can consolidate the Pods of any NodePool onto that successor, if they tolerate its taints.
+    """
+    ends = []
+    for pool in pools:
+        policy = resolve_governance(policies, pool.labels).policy
+        if policy is None or policy.dry_run:
+            continue
+        after = time_after_window(policy, pool.termination_grace_period)
+        if (until := pool.urgent_until(now)) is not None:
+            ends.append(add_clamped(until, after))
+        if _has_successor_in_use(pool) and not _is_in_weekly_pause(pool, policy, after, now):
+            # The end of the rotation is not known. A full hour keeps the entry from changing in every sync.
+            ends.append(add_clamped(now.replace(minute=0, second=0, microsecond=0), after + _HOUR))
+    return max(ends, default=None)
+
+
+def _has_successor_in_use(pool: Pool) -> bool:
+    """Return whether a rotation or its verification is running. A lane that only waits can do so for days."""
+    return any(
+        not lane.is_waiting and (lane.anchor is not None or lane.pending_verification is not None)
+        for lane in pool.lanes
+    )
+
+
+def _is_in_weekly_pause(pool: Pool, policy: Policy, after: timedelta, now: datetime) -> bool:
+    if not weekly_pauses(policy, pool.termination_grace_period, now, limit=MAX_BUDGETS):
+        return False
+    # The margin lets the next pause begin before the weekly one ends.
+    earliest_end = min(add_clamped(now, MAX_CLOCK_SKEW - after), now)
+    return bool(occurrences(policy.windows, earliest_end, now + timedelta(microseconds=1)))
+
+
+def wanted_change(
+    pool: Pool, policies: Policies, now: datetime, *, lease: timedelta, exposed: datetime | None
+) -> BudgetChange | None:
+    """Return the patch that the NodePool's disruption budgets need, or None if they need none.
+
+    ``lease`` is the longest time for which a timed entry lasts. ``exposed`` is from :func:`exposed_until`.
+    """
+    governance = resolve_governance(policies, pool.labels)
+    policy = governance.policy
+    disruption = pool.disruption
+    if pool.deleting or disruption.listed_by or (policy is not None and policy.dry_run):
+        return None
+    # A typo in a policy must not hand all Drifted nodes to Karpenter at once. The drift block runs out.
+    if policy is None and governance.kind is not GovernanceKind.NONE:
+        return None
+    if policy is None or not policy.manage_budgets:
+        return _change_to((), (), disruption)
+    if obstacle_to_writing(pool, policy, now) is not None:
+        return None
+    restored = _recent_restorations(disruption, now)
+    if _were_removed(disruption):
+        restored = (*restored, now.replace(microsecond=0))
+    return _change_to(_wanted_entries(pool, policy, now, lease, exposed), restored, disruption)
+
+
+def _change_to(
+    entries: tuple[OwnBudget, ...], restored: tuple[datetime, ...], disruption: Disruption
+) -> BudgetChange | None:
+    if not entries and disruption.managed is None:
+        return None
+    if entries and entries == disruption.recorded == disruption.own:
+        return None
+    budgets = (*disruption.of_user, *(each.manifest for each in entries))
+    if disruption.own and not budgets:
+        # With an empty list, Karpenter would replace all Drifted nodes at once.
+        budgets = DEFAULT_BUDGETS
+    return BudgetChange(budgets, ManagedBudgets(entries, restored) if entries else None)
+
+
+def _wanted_entries(
+    pool: Pool, policy: Policy, now: datetime, lease: timedelta, exposed: datetime | None
+) -> tuple[OwnBudget, ...]:
+    """Return the entries that fit beside the user's, the most important first."""
+    of_user = pool.disruption.of_user
+    room = MAX_BUDGETS - len(of_user)
+    can_rotate = not why_not_rotated(pool, policy, now)
+    entries: list[OwnBudget | None] = []
+    if policy.rotate_drifted and can_rotate:
+        entries.append(_timed(BudgetPurpose.DRIFT, pool, now, now + lease))
+    elif policy.rotate_drifted:
+        # Karpenter must patch the nodes that noderotation cannot. The cause may pass, so the block runs out.
+        entries.append(_active(BudgetPurpose.DRIFT, pool, now))
+    if can_pause(pool) and pool.disruption.consolidates:
+        # The two timed entries keep their places, so that the weekly ones do not change with them.
+        weekly = weekly_pauses(policy, pool.termination_grace_period, now, limit=room - 2)
+        entries += (
+            OwnBudget(BudgetPurpose.WINDOWS, schedule_of(each), format_go_duration(each.duration))
+            for each in (weekly if can_rotate else ())
+        )
+        if ends := list(filter(None, (exposed, _frozen_until(pool, now)))):
+            entries.append(_timed(BudgetPurpose.PAUSE, pool, now, min(max(ends), now + lease)))
+    # The same entry is there already if the record was lost. Nothing proves that it is not the user's.
+    wanted = [each for each in entries if each is not None and each.manifest not in of_user]
+    return tuple(wanted[: max(room, 0)])
+
+
+def _frozen_until(pool: Pool, now: datetime) -> datetime | None:
+    if not pool.is_frozen(now):
+        return None
+    return pool.freeze if isinstance(pool.freeze, datetime) else NEVER
+
+
+def _active(purpose: BudgetPurpose, pool: Pool, now: datetime) -> OwnBudget | None:
+    """Return the NodePool's timed entry with this purpose, unless it has run out."""
+    entry = pool.disruption.own_for(purpose)
+    return entry if entry is not None and active_until(entry.manifest, now) else None
+
+
+def _timed(purpose: BudgetPurpose, pool: Pool, now: datetime, until: datetime) -> OwnBudget:
+    """Return an entry that lasts until about ``until``: the present one, unless it is due for renewal."""
+    present = _active(purpose, pool, now)
+    if present is not None:
+        end = active_until(present.manifest, now) or now
+        if until - end <= max((until - now) / _RENEWALS_PER_LEASE, timedelta(minutes=1)):
+            return present
+    # The entry replaces the previous one, so it must be active at once even if Karpenter's clock is behind.
+    start = (now - MAX_CLOCK_SKEW).astimezone(UTC).replace(second=0, microsecond=0)
+    minutes = -(-(until - start) // timedelta(minutes=1))
+    schedule = f"{start.minute} {start.hour} {start.day} {start.month} *"
+    return OwnBudget(purpose, schedule, format_go_duration(timedelta(minutes=minutes)))
+
+
+def _were_removed(disruption: Disruption) -> bool:
+    return disruption.own != disruption.recorded
+
+
+def _recent_restorations(disruption: Disruption, now: datetime) -> tuple[datetime, ...]:
+    if not isinstance(disruption.managed, ManagedBudgets):
+        return ()
+    return tuple(at for at in disruption.managed.restored if abs(now - at) < DAY)

@@ -1,0 +1,255 @@
+"""Says whether a NodePool's disruption budgets keep Karpenter away from its rotations, and if not, why.
+
+The commands, the RotationPolicy's status and the alert all use :func:`protection_gap`.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+
+from hooks import names
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET, active_until, blocks_drift
+from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
+from hooks.rotation.disruption.managed import (
+    Obstacle,
+    Policies,
+    obstacle_to_writing,
+    why_not_rotated,
+)
+from hooks.rotation.model.codes import Finding, ObjectCode, warning
+from hooks.rotation.model.disruption import AKS, MANIFEST, MAX_BUDGETS, BudgetPurpose
+from hooks.rotation.model.nodepool import Pool
+from hooks.rotation.model.policy import Policy
+from hooks.rotation.policy.governance import resolve_governance
+
+PERMISSION_MISSING: Final = "The hook server lacks the permission to patch NodePools."
+_GRANT: Final = (
+    "Set the chart value manageBudgets.enabled=true, or apply manifests/overlays/manage-budgets."
+)
+_OWN_NODEPOOL: Final = (
+    "Create a NodePool of your own with the same nodeClassRef, and move the workloads there."
+)
+_MAX_QUOTE: Final = 500
+_MAX_OF_USER: Final = MAX_BUDGETS - len(BudgetPurpose)
+"""The number of the user's budgets that leaves room for one of noderotation's for each purpose."""
+_TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
+    Obstacle.BUILT_IN: ("EKS Auto Mode allows no change to a built-in NodePool.", _OWN_NODEPOOL),
+    Obstacle.NOT_MANAGED: (
+        "Disruption budgets are missing.",
+        "Set manageBudgets: true in RotationPolicy {policy}, or add these to the existing budgets:",
+    ),
+    Obstacle.DRY_RUN: (
+        "RotationPolicy {policy} is a dry run, so noderotation writes no disruption budgets.",
+        "Remove dryRun when you are ready.",
+    ),
+    Obstacle.REMOVED: (
+        "Another tool keeps removing noderotation's disruption budgets, so it waits for up to a day.",
+        "Make that tool ignore spec.disruption.budgets, or add these to its manifest:",
+    ),
+    Obstacle.CANNOT_ROTATE: (
+        "noderotation cannot rotate its nodes and leaves their drift to Karpenter, because {unrotated}.",
+        "Run `noderotation check` for the details.",
+    ),
+    Obstacle.NO_ROOM: (
+        f"Karpenter allows {MAX_BUDGETS} disruption budgets in a NodePool, and {{count}} are yours.",
+        f"Keep at most {_MAX_OF_USER} of them.",
+    ),
+    Obstacle.NOT_WRITTEN: (
+        "noderotation has not written its disruption budgets yet.",
+        "If this lasts for more than a minute, check that the hook server and Metacontroller are running.",
+    ),
+}
+"""The cause and the advice for the obstacles whose text has only one form."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gap:
+    """What Karpenter can do to a NodePool that is not protected, why, and what the user should do."""
+
+    obstacle: Obstacle
+    drift: bool
+    """Whether Karpenter's drift is not blocked, or its block is running out."""
+    consolidation: bool
+    why: str
+    advice: str
+    """A sentence. If there are ``budgets``, it ends with a colon."""
+    budgets: tuple[Mapping[str, object], ...] = ()
+    """The disruption budgets that the user can add to the NodePool's manifest."""
+
+    @property
+    def cause(self) -> str:
+        """The risk, and why it exists."""
+        risks = []
+        if self.drift:
+            risks.append("replace Drifted nodes at any hour")
+        if self.consolidation:
+            risks.append("consolidate nodes during a rotation")
+        return f"Karpenter can {' and '.join(risks)}. {self.why}"
+
+    @property
+    def lines(self) -> list[str]:
+        """Each of the ``budgets`` as one line of YAML."""
+        return [_yaml(each) for each in self.budgets]
+
+    @property
+    def fix(self) -> str:
+        """The advice with its ``budgets``, on one line."""
+        return f"{self.advice} {', '.join(self.lines)}." if self.budgets else self.advice
+
+    @property
+    def message(self) -> str:
+        """The whole text on one line."""
+        return f"{self.cause} {self.fix}"
+
+
+def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | None:
+    """Return why the NodePool is not protected, or None if its budgets are all that its policy relies on."""
+    if policy is None or pool.deleting:
+        return None
+    obstacle = _obstacle(pool, policy, now)
+    has_room = len(pool.disruption.of_user) <= _MAX_OF_USER
+    if obstacle is None and pool.disruption.is_expected and has_room:
+        return None
+    # A NodePool that has been phased out has nothing left to protect.
+    if obstacle is Obstacle.CANNOT_ROTATE and not pool.used.get("nodes"):
+        return None
+    drift = policy.rotate_drifted and not _is_drift_blocked(pool, obstacle, now)
+    pauses = _missing_pauses(pool, policy, obstacle, now)
+    if not drift and not pauses:
+        return None
+    if obstacle is None:
+        obstacle = Obstacle.NOT_WRITTEN if has_room else Obstacle.NO_ROOM
+    why, advice = _explain(obstacle, pool, policy, now)
+    budgets = (DRIFT_BUDGET, *pauses) if drift else pauses
+    return Gap(obstacle, drift, bool(pauses), why, advice, budgets if advice.endswith(":") else ())
+
+
+def protection_gaps(pools: Iterable[Pool], policies: Policies, now: datetime) -> dict[str, Gap]:
+    """Return the gap of each NodePool that is not protected, by name."""
+    found = (
+        (p, protection_gap(p, resolve_governance(policies, p.labels).policy, now)) for p in pools
+    )
+    return {pool.name: gap for pool, gap in found if gap is not None}
+
+
+def holds_back_consolidation(pool: Pool, policy: Policy | None, now: datetime) -> bool:
+    """Return whether the hook server pauses consolidation during a pause or ``rotate --now``."""
+    if policy is None or len(pool.disruption.of_user) > _MAX_OF_USER:
+        return False
+    return _obstacle(pool, policy, now) in {None, Obstacle.CANNOT_ROTATE}
+
+
+def will_block_drift(pool: Pool, policy: Policy | None, now: datetime) -> bool:
+    """Return whether a running hook server adds and renews the NodePool's drift block."""
+    if policy is None or not policy.rotate_drifted or len(pool.disruption.of_user) >= MAX_BUDGETS:
+        return False
+    return _obstacle(pool, policy, now) is None
+
+
+def protection_findings(policy: Policy, pool: Pool, now: datetime) -> Iterator[Finding]:
+    """Yield a warning if the NodePool is not protected."""
+    gap = protection_gap(pool, policy, now)
+    if gap is None:
+        return
+    message = f"The NodePool is not protected. {gap.message}"
+    if gap.obstacle is Obstacle.BUILT_IN:
+        # Every built-in NodePool has a finding of its own.
+        return
+    if gap.drift:
+        yield warning(ObjectCode.DRIFT_OUTSIDE_WINDOWS, message, "spec.disruption.budgets")
+    elif policy.manage_budgets:
+        # Under other policies, `check` only advises the pause, and `--strict` must keep passing without it.
+        yield warning(ObjectCode.CONSOLIDATION_NOT_PAUSED, message, "spec.disruption.budgets")
+
+
+def _obstacle(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
+    """Return why the hook server does not keep the NodePool's budgets up to date, if that is known."""
+    if (obstacle := obstacle_to_writing(pool, policy, now)) is not None:
+        return obstacle
+    if pool.disruption.refusal:
+        return Obstacle.REFUSED
+    return Obstacle.CANNOT_ROTATE if why_not_rotated(pool, policy, now) else None
+
+
+def _is_drift_blocked(pool: Pool, obstacle: Obstacle | None, now: datetime) -> bool:
+    if any(map(blocks_drift, pool.disruption.of_user)):
+        return True
+    # A block that is no longer renewed does not count, so that the user learns of it before it runs out.
+    own = pool.disruption.own_for(BudgetPurpose.DRIFT)
+    return obstacle is None and own is not None and active_until(own.manifest, now) is not None
+
+
+def _missing_pauses(
+    pool: Pool, policy: Policy, obstacle: Obstacle | None, now: datetime
+) -> tuple[Mapping[str, object], ...]:
+    """Return the disruption budgets that the NodePool lacks to pause consolidation around the windows."""
+    # Without a way back, a rotation loses little to consolidation. The user may ask for the pause anyway.
+    if not (policy.move_first or policy.manage_budgets) or obstacle is Obstacle.CANNOT_ROTATE:
+        return ()
+    if not (can_pause(pool) or pool.built_in):
+        return ()
+    disruption = pool.disruption
+    if obstacle is Obstacle.NOT_MANAGED:
+        disruption = replace(disruption, budgets=disruption.of_user)
+    pause = consolidation_pause(policy, pool.termination_grace_period, disruption, now)
+    if pause is None:
+        return ()
+    # If the windows never close for long, the hook server pauses consolidation for each rotation instead.
+    if pause.is_permanent and holds_back_consolidation(pool, policy, now):
+        return ()
+    return pause.budgets
+
+
+def _explain(obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime) -> tuple[str, str]:
+    """Return a sentence with the cause, and one with the advice."""
+    disruption = pool.disruption
+    if obstacle is Obstacle.LISTED:
+        return _explain_listed(disruption.listed_by, policy)
+    if obstacle is Obstacle.REFUSED:
+        allow = "Allow the hook server to change spec.disruption.budgets, or add these yourself:"
+        is_by_rbac = disruption.refusal == PERMISSION_MISSING
+        return disruption.refusal[:_MAX_QUOTE], _GRANT if is_by_rbac else allow
+    values = {
+        "policy": policy.name,
+        "unrotated": why_not_rotated(pool, policy, now),
+        "count": len(disruption.of_user),
+    }
+    why, advice = _TEXTS[obstacle]
+    return why.format_map(values), advice.format_map(values)
+
+
+def _explain_listed(tool: str, policy: Policy) -> tuple[str, str]:
+    if tool == AKS:
+        return "AKS applies this NodePool, and sets its disruption budgets.", _OWN_NODEPOOL
+    manifest = "The manifest" if tool == MANIFEST else f"The manifest that {tool} applies"
+    why = f"{manifest} lists spec.disruption.budgets, so noderotation does not change them."
+    setting = "" if policy.manage_budgets else f" and set manageBudgets: true in {policy.name}"
+    return why, f"Remove budgets from the manifest{setting}, or add these to its list:"
+
+
+def refusal_message(message: str, *, is_by_rbac: bool) -> str:
+    """Return the value of ``budgets-refused`` for the API server's answer to the patch."""
+    if is_by_rbac:
+        return PERMISSION_MISSING
+    return f"The patch of the disruption budgets failed: {message[: _MAX_QUOTE - 60].rstrip('.')}."
+
+
+def refusal_changes(pool: Pool, refusal: str) -> dict[str, str | None]:
+    """Return the change that brings ``budgets-refused`` up to date. An empty ``refusal`` removes it."""
+    stored = pool.disruption.refusal
+    # Each write causes a sync, and some webhooks put a request ID into each of their messages.
+    if stored.partition(":")[0] == refusal.partition(":")[0]:
+        return {}
+    return {names.BUDGETS_REFUSED: refusal or None}
+
+
+def _yaml(budget: Mapping[str, object]) -> str:
+    members = (
+        f"{key}: [{', '.join(value)}]" if isinstance(value, list) else f"{key}: {json.dumps(value)}"
+        for key, value in budget.items()
+    )
+    return f"{{{', '.join(members)}}}"

@@ -1,0 +1,107 @@
+"""Defines a NodePool's ``spec.disruption``, and the record of which disruption budgets are noderotation's."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from enum import StrEnum
+from typing import Final
+
+from hooks.rotation.model.parsed import Malformed
+
+DRIFTED: Final = "Drifted"
+UNDERUTILIZED: Final = "Underutilized"
+MAX_BUDGETS: Final = 50
+"""The number of disruption budgets that Karpenter's CRD allows in one NodePool."""
+DEFAULT_NODES: Final = "10%"
+DEFAULT_BUDGETS: Final[tuple[object, ...]] = ({"nodes": DEFAULT_NODES},)
+"""The disruption budgets that Karpenter's CRD gives to a NodePool that lists none."""
+MANIFEST: Final = "manifest"
+"""The value of ``Disruption.listed_by`` if the tool that applies the NodePool's manifest is not known."""
+AKS: Final = "AKS"
+
+
+class BudgetPurpose(StrEnum):
+    """Why noderotation has added a disruption budget."""
+
+    DRIFT = "drift"
+    """It leaves Drifted nodes to noderotation, and ends unless it is renewed."""
+    WINDOWS = "windows"
+    """It pauses consolidation around the maintenance windows, in every week."""
+    PAUSE = "pause"
+    """It pauses consolidation once: during a user's pause, or for rotations outside the windows."""
+
+
+@dataclass(frozen=True, slots=True)
+class OwnBudget:
+    """A disruption budget of zero nodes that noderotation has added."""
+
+    purpose: BudgetPurpose
+    schedule: str
+    duration: str
+    """The duration as Go prints it, such as ``5h20m0s``.
+
+    People and ``noderotation check`` write ``5h20m``, so a user's copy of the same pause is another entry.
+    """
+
+    @property
+    def manifest(self) -> dict[str, object]:
+        """The entry as it is written in ``spec.disruption.budgets``."""
+        reason = DRIFTED if self.purpose is BudgetPurpose.DRIFT else UNDERUTILIZED
+        return {
+            "nodes": "0",
+            "reasons": [reason],
+            "schedule": self.schedule,
+            "duration": self.duration,
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class ManagedBudgets:
+    """The NodePool's ``managed-budgets`` annotation, which is written in the same patch as the budgets."""
+
+    entries: tuple[OwnBudget, ...]
+    restored: tuple[datetime, ...] = ()
+    """The recent times at which noderotation added entries again that another tool had removed."""
+
+
+@dataclass(frozen=True, slots=True)
+class Disruption:
+    """A NodePool's ``spec.disruption`` with Karpenter's defaults applied, and who has written its budgets."""
+
+    consolidates: bool = True
+    """Whether Karpenter may drain underutilized nodes, as opposed to only empty nodes or none."""
+    budgets: tuple[object, ...] = DEFAULT_BUDGETS
+    """The disruption budgets, as they are written in the NodePool."""
+    listed_by: str = ""
+    """The tool whose manifest lists ``budgets``, or "" if there is no sign of such a manifest."""
+    managed: ManagedBudgets | Malformed | None = None
+    refusal: str = ""
+    """The ``budgets-refused`` annotation."""
+    is_expected: bool = False
+    """Whether a forecast assumes that the hook server adds its budgets, once the manifests are applied."""
+
+    @property
+    def recorded(self) -> tuple[OwnBudget, ...]:
+        """The entries that noderotation has added. A damaged record has none, so that none is removed."""
+        if not isinstance(self.managed, ManagedBudgets):
+            return ()
+        return tuple(each for each in self.managed.entries if each.duration.endswith("m0s"))
+
+    @property
+    def own(self) -> tuple[OwnBudget, ...]:
+        """Those of the ``recorded`` entries that the NodePool still has."""
+        return tuple(each for each in self.recorded if each.manifest in self.budgets)
+
+    @property
+    def of_user(self) -> tuple[object, ...]:
+        """The budgets that noderotation has not added, in their order."""
+        remaining = list(self.budgets)
+        for each in self.own:
+            if each.manifest in remaining:
+                remaining.remove(each.manifest)
+        return tuple(remaining)
+
+    def own_for(self, purpose: BudgetPurpose) -> OwnBudget | None:
+        """Return noderotation's first entry with this purpose, or None if the NodePool has none."""
+        return next((each for each in self.own if each.purpose is purpose), None)

@@ -1,0 +1,55 @@
+"""Checks that each NodePool has the disruption budgets that its RotationPolicy relies on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final
+
+from forecast.wording import named_pools
+from hooks.cluster.parsing import parse_named
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.managed import Obstacle
+from hooks.rotation.disruption.protection import Gap, protection_gap
+from hooks.rotation.policy.governance import resolve_governance
+from noderotation.doctor.installation import Installation
+from noderotation.doctor.results import Outcome, Result, failed, passed, run, warning
+
+_CHECK: Final = "protection"
+_FAILURES: Final = frozenset(
+    {Obstacle.REFUSED, Obstacle.REMOVED, Obstacle.NO_ROOM, Obstacle.NOT_WRITTEN}
+)
+"""The cases in which the hook server does not do what the policy asks for. The user has chosen the others."""
+
+
+def check_protection(installation: Installation, wanted: Sequence[str]) -> Iterator[Result]:
+    """Yield a result for each NodePool that is not protected, and one for all others.
+
+    ``wanted`` names the NodePools to check. If it is empty, all are checked.
+    """
+    gaps: dict[str, Gap] = {}
+    yield from run(_CHECK, partial(_find_gaps, installation, wanted, gaps))
+    for name, gap in gaps.items():
+        outcome = failed if gap.obstacle in _FAILURES else warning
+        yield Result(_CHECK, outcome(f"The NodePool is not protected. {gap.cause}", gap.fix), name)
+
+
+def _find_gaps(
+    installation: Installation, wanted: Sequence[str], gaps: dict[str, Gap]
+) -> Outcome | None:
+    policies = tuple(map(parse_policy, installation.policies))
+    protected = []
+    for stored in installation.nodepools:
+        pool = parse_named(parse_nodepool, "NodePool", stored)
+        policy = resolve_governance(policies, pool.labels).policy
+        if policy is None or (wanted and pool.name not in wanted):
+            continue
+        if gap := protection_gap(pool, policy, datetime.now(UTC)):
+            gaps[pool.name] = gap
+        elif policy.rotate_drifted or policy.move_first or policy.manage_budgets:
+            protected.append(pool.name)
+    if not protected:
+        return None
+    return passed(f"The disruption budgets of {named_pools(protected)} suit the policy.")

@@ -1,0 +1,48 @@
+"""Format which NodePools are not protected, for ``status``, ``plan``, ``check`` and ``suggest``."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from forecast.wording import named_pools
+from hooks.rotation.disruption.protection import Gap
+from noderotation.output.layout import Screen, printable
+
+_MAX_GROUPS: Final = 3
+
+
+def gap_groups(gaps: Mapping[str, Gap]) -> Iterator[tuple[str, Gap]]:
+    """Yield each distinct gap once, after a sentence that names its NodePools."""
+    pools = defaultdict(list)
+    for name, gap in gaps.items():
+        pools[gap.message].append(name)
+    for names in pools.values():
+        yield f"{named_pools(names)} {'are' if names[1:] else 'is'} not protected.", gaps[names[0]]
+
+
+def gap_sentences(gaps: Mapping[str, Gap]) -> list[str]:
+    """Return a whole message for each distinct gap."""
+    return [f"{subject} {gap.message}" for subject, gap in gap_groups(gaps)]
+
+
+def gap_lines(gaps: Mapping[str, Gap], screen: Screen) -> list[str]:
+    """Return the first few gaps. Each disruption budget gets a line of its own, so that it can be copied."""
+    groups = list(gap_groups(gaps))
+    lines = []
+    for subject, gap in groups[:_MAX_GROUPS]:
+        lines += screen.wrap(f"{subject} {gap.cause} {gap.advice}", "", "  ")
+        lines += (f"    - {printable(line)}" for line in gap.lines)
+    for subject, _ in groups[_MAX_GROUPS:]:
+        lines += screen.wrap(f"{subject} Run `noderotation status POOL` to see why.", "", "  ")
+    return lines
+
+
+def gap_fields(gaps: Mapping[str, Gap]) -> dict[str, object]:
+    """Return the member ``unprotected`` of the JSON output, which is left out if there is no gap."""
+    entries = [
+        {"nodePool": name, "reason": gap.obstacle, "message": gap.message, "budgets": gap.budgets}
+        for name, gap in gaps.items()
+    ]
+    return {"unprotected": entries} if entries else {}
