@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -53,6 +54,14 @@ def deployment(name: str = HOOKS) -> dict[str, Any]:
 
 def pod(name: str = HOOKS) -> dict[str, Any]:
     return dict(deployment(name)["template"]["spec"])
+
+
+def metacontroller_affinity() -> dict[str, Any]:
+    """Return the affinity of the chart's Metacontroller, which is plain YAML and so needs no Helm."""
+    template = (ROOT / "charts/noderotation/templates/metacontroller.yaml").read_text()
+    block = re.search(r"^( +)affinity:\n(?:\1 .*\n)+", template, re.MULTILINE)
+    assert block is not None
+    return dict(yaml.safe_load(block.group())["affinity"])
 
 
 def container(name: str = HOOKS) -> dict[str, Any]:

@@ -117,6 +117,8 @@ nodeSelector:
   kubernetes.io/os: linux
 tolerations: []
 # The chart merges this affinity with its default, which prefers a different node for each replica.
+# Karpenter provisions no node for a Pod whose heaviest preference is `karpenter.sh/nodepool DoesNotExist`. If you
+# add that preference, give it a weight below 100, and also add {weight: 100, preference: {}}.
 affinity: {}
 # If not empty, these constraints replace the default, which prefers a different zone for each replica. A
 # constraint without a labelSelector gets each server's own selector. For example:

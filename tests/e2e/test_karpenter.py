@@ -16,6 +16,7 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
 from tests.e2e.programs import OLDEST_KARPENTER
 from tests.e2e.stage import HookServer, RealStage, is_long_run
+from tests.manifest_files import metacontroller_affinity
 from tests.scenarios.drifted_fleets import (
     MINUTE,
     assert_agreement,
@@ -24,7 +25,7 @@ from tests.scenarios.drifted_fleets import (
     draw_fleet,
 )
 from tests.scenarios.driver import RotationDriver, begin
-from tests.scenarios.manifests import NAMESPACE, Shape
+from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import stamp
 from tests.scenarios.stage import Object
 
@@ -75,6 +76,30 @@ def test_check_knows_every_field_of_a_nodepool(plane: ControlPlane) -> None:
         for part in filter(None, path.split(".")):
             schema = schema["properties"][part]
         assert set(schema["properties"]) - known == set(), path
+
+
+def test_the_metacontroller_of_the_chart_gets_a_node(stage: RealStage) -> None:
+    """Each Pod has an empty NodePool of its own. The one that Karpenter ignores is created first."""
+    unmanaged = {"matchExpressions": [{"key": names.NODEPOOL_LABEL, "operator": "DoesNotExist"}]}
+    alone = [{"weight": 100, "preference": unmanaged}]
+    ignored = f"{stage.name}-ignored"
+    shipped = f"{stage.name}-shipped"
+    affinities = {
+        ignored: {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": alone}},
+        shipped: metacontroller_affinity(),
+    }
+    for pool, affinity in affinities.items():
+        stage.api.apply_objects(node_class(pool), node_pool(pool, ONE_NODE))
+        stage.api.apply_objects(lodgers(pool, "metacontroller", "100m", affinity=affinity))
+
+    def phases(pool: str) -> list[str]:
+        return [
+            one["status"]["phase"] for one in stage.api.find("Pod", labelSelector=f"pool={pool}")
+        ]
+
+    stage.wait_until("the chart's Pod runs", lambda: phases(shipped) == ["Running"])
+    assert phases(ignored) == ["Pending"]
+    assert stage.api.find("NodeClaim", labelSelector=f"{names.NODEPOOL_LABEL}={ignored}") == []
 
 
 @pytest.mark.skipif(not is_long_run(), reason="runs in make e2e-long")

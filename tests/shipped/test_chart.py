@@ -13,7 +13,7 @@ import yaml
 from hooks import names
 from hooks.protocol.drain_settings import parse_namespace_selector
 from hooks.rotation.model.selectors import matches
-from tests.manifest_files import EVICTION, HOOKS, SYSTEM
+from tests.manifest_files import EVICTION, HOOKS, SYSTEM, metacontroller_affinity
 from tests.shipped.shell import VERSION, Failed, Shell, blocks
 
 CHART = "charts/noderotation"
@@ -81,6 +81,12 @@ def test_it_has_the_objects_of_the_manifests(
         (webhook,) = found["ValidatingWebhookConfiguration/graceful-drain"]["webhooks"]
         assert base64.b64decode(webhook["clientConfig"].pop("caBundle")).decode() == PEM
     assert found == expected
+
+
+def test_metacontroller_keeps_its_empty_preference(shell: Shell) -> None:
+    found = render(shell, {"metacontroller": {"install": True}})
+    pod = found["StatefulSet/metacontroller"]["spec"]["template"]["spec"]
+    assert pod["affinity"] == metacontroller_affinity()
 
 
 @pytest.mark.parametrize(

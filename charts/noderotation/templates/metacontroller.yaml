@@ -54,7 +54,12 @@ objects:
           affinity:
             nodeAffinity:
               preferredDuringSchedulingIgnoredDuringExecution:
+                # Karpenter provisions no node for a Pod whose heaviest preference is the next one. It accepts
+                # this empty term instead. The scheduler skips an empty term, whereas a term that every node
+                # matches would halve the effect of the next one.
                 - weight: 100
+                  preference: {}
+                - weight: 99
                   preference:
                     matchExpressions: [{key: karpenter.sh/nodepool, operator: DoesNotExist}]
           securityContext:

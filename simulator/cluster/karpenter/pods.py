@@ -19,6 +19,7 @@ from simulator.cluster.objects import (
     metadata_of,
     namespace_of,
 )
+from simulator.cluster.scheduling.nodeaffinity import heaviest_preference, node_terms
 from simulator.cluster.scheduling.snapshot import is_finished
 from simulator.cluster.scheduling.taints import tolerates
 from simulator.cluster.selectors import selector_from
@@ -63,6 +64,26 @@ def is_provisionable(pod: Obj) -> bool:
         and not is_of_daemon_set(pod)
         and not _is_static(pod)
     )
+
+
+def is_ignored(pod: Obj) -> bool:
+    """Return whether Karpenter concludes that a Pending Pod must not run on any of its nodes.
+
+    This is ``validateKarpenterManagedLabelCanExist`` in ``provisioning/provisioner.go``. It runs before
+    any preference is relaxed, and treats the heaviest preference as a requirement.
+    """
+    first_alternative = next(iter(node_terms(pod)), ())
+    rules = [
+        one for one in (*first_alternative, *heaviest_preference(pod)) if one.key == names.POOL
+    ]
+    if any(rule.operator == "DoesNotExist" for rule in rules):
+        return True
+    # Karpenter represents rules that contradict each other as DoesNotExist too.
+    listed = [rule.values for rule in rules if rule.operator == "In"]
+    if not listed:
+        return False
+    barred = [rule.values for rule in rules if rule.operator == "NotIn"]
+    return not frozenset.intersection(*listed).difference(*barred)
 
 
 def is_reschedulable(pod: Obj) -> bool:

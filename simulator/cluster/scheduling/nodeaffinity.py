@@ -50,6 +50,16 @@ def preferred_terms(pod: Obj) -> list[tuple[int, Term]]:
     return [(weight, term) for weight, term in weighed if term]
 
 
+def heaviest_preference(pod: Obj) -> Term:
+    """Return the conditions of the Pod's first preference with the highest weight, which may be empty."""
+    affinity: Obj = ((pod.get("spec") or {}).get("affinity") or {}).get("nodeAffinity") or {}
+    preferred: list[Obj] = affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or []
+    if not preferred:
+        return ()
+    heaviest = max(preferred, key=lambda one: int(one["weight"]))
+    return _term(heaviest["preference"])
+
+
 def matches_node(terms: Iterable[Term], labels: Mapping[str, str], name: str) -> bool:
     """Tell whether a Node with these labels and this name meets one of the alternatives."""
     return any(all(requirement_holds(one, labels, name) for one in term) for term in terms)

@@ -23,7 +23,7 @@ from simulator.cluster.karpenter.nodepool.template import (
     spec_of,
     template_of,
 )
-from simulator.cluster.karpenter.pods import BudgetLimits, is_provisionable
+from simulator.cluster.karpenter.pods import BudgetLimits, is_ignored, is_provisionable
 from simulator.cluster.karpenter.provisioning.claimplan import ClaimPlan, Template
 from simulator.cluster.karpenter.provisioning.simulation import Plan, Simulation
 from simulator.cluster.karpenter.view import Machine
@@ -76,8 +76,9 @@ class Plans:
         return BudgetLimits(self._context.store.all(PODDISRUPTIONBUDGETS))
 
     def waiting(self) -> list[Obj]:
-        """Return the Pods that found no place."""
-        return [pod for pod in self._context.view().pods if is_provisionable(pod)]
+        """Return the Pods that found no place, except for those that Karpenter ignores."""
+        pods = self._context.view().pods
+        return [pod for pod in pods if is_provisionable(pod) and not is_ignored(pod)]
 
     def coming_up(self) -> set[str]:
         """Return the provider IDs of machines that nothing should rest on yet."""
