@@ -22,8 +22,7 @@ from typing import Final
 from urllib.parse import urlencode
 
 import urllib3
-from kubernetes.client.rest import RESTClientObject
-from urllib3.exceptions import HTTPError, ReadTimeoutError
+from urllib3.exceptions import HTTPError, ProxyError, ReadTimeoutError
 
 from hooks.cluster.credentials import Authorization, ClusterAccess
 from hooks.cluster.errors import (
@@ -36,6 +35,7 @@ from hooks.cluster.errors import (
 )
 from hooks.cluster.impersonation import IMPERSONATE_USER, Headers
 from hooks.cluster.patches import failed_test
+from hooks.cluster.proxy import make_pool, without_login
 from hooks.cluster.resources import Resource
 from hooks.cluster.responses import Json, error_of, json_object
 from hooks.cluster.throttling import MAX_RETRIES, Retries
@@ -76,6 +76,8 @@ class Connection:
     impersonation: Headers = ()
     note_rejection: Callable[[str | None], None] = lambda _: None
     """Takes the Authorization header of a request whose credentials the API server has rejected."""
+    proxy: str = ""
+    """The URL of the proxy for messages, without its user and password, or "" if there is no proxy."""
 
     def accepting(self, media_types: str) -> Connection:
         """Return a copy of this Connection that asks for another form of the objects, such as metadata."""
@@ -236,8 +238,9 @@ class Connection:
                 # failed. If there is no time for a retry, report that failure as Unavailable.
                 with suppress(OutOfTime):
                     return self._send(request, repeated=True)
+            route = f" through the proxy {self.proxy}" if self.proxy else ""
             raise Unavailable(
-                f"cannot reach the API server at {self.host}: {_describe_error(error)}"
+                f"cannot reach the API server at {self.host}{route}: {_describe_error(error)}"
             ) from error
         if response.status == HTTPStatus.UNAUTHORIZED:
             self.note_rejection(authorization)
@@ -251,8 +254,7 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
     """
     configuration = access.configuration
     configuration.connection_pool_maxsize = MAX_IDLE_CONNECTIONS
-    make_client: Callable[..., RESTClientObject] = RESTClientObject
-    pool = make_client(configuration).pool_manager
+    pool = make_pool(configuration)
     # Without a CA in the kubeconfig, version 35 of the client library would trust certifi's CAs instead
     # of the system's.
     pool.connection_pool_kw["ca_certs"] = configuration.ssl_ca_cert
@@ -265,7 +267,10 @@ def connect(access: ClusterAccess, *, clock: Callable[[], float] = time.monotoni
             f"cannot impersonate several groups or extra values at {host} through a proxy. Use an"
             " https:// address"
         )
-    connection = Connection(host, pool, access.authorization, clock, impersonation=headers)
+    proxy = without_login(configuration.proxy or "")
+    connection = Connection(
+        host, pool, access.authorization, clock, impersonation=headers, proxy=proxy
+    )
     if access.plugin is None:
         return connection
     access.plugin.on_new_certificate = pool.clear
@@ -278,6 +283,8 @@ def _key_of(item: Json) -> tuple[object, object]:
 
 
 def _describe_error(error: Exception) -> str:
+    if isinstance(error, ProxyError):
+        return _describe_error(error.original_error)
     if isinstance(error, ReadTimeoutError | TooSlowError):
         return "the request timed out"
     if isinstance(error.__cause__, OSError) and error.__cause__.strerror:

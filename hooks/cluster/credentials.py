@@ -16,7 +16,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 from kubernetes.client import Configuration
 from kubernetes.config.incluster_config import InClusterConfigLoader
@@ -25,9 +24,9 @@ from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger
 from hooks.cluster.credential_plugin import CredentialPlugin, parse_plugin_config, plugin_for
 from hooks.cluster.errors import NotConfigured
 from hooks.cluster.impersonation import NO_FLAGS, Headers, Identity, impersonation_headers
+from hooks.cluster.proxy import choose_proxy
 
 SERVICE_ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
 _PATH_FIELDS: Final = frozenset(
     {"tokenFile", "client-certificate", "client-key", "certificate-authority"}
 )
@@ -125,7 +124,7 @@ def unauthenticated_access(url: str) -> ClusterAccess:
     """Return the settings for a local API server that needs no credentials, such as the simulator."""
     configuration = Configuration()
     configuration.host = url
-    _skip_proxy_for_loopback(configuration)
+    configuration.proxy = choose_proxy(configuration.host)
     return ClusterAccess(configuration, lambda: None)
 
 
@@ -145,6 +144,7 @@ def _from_service_account(
         try_refresh_token=False,
         environ=env,
     ).load_and_set(configuration)
+    configuration.proxy = choose_proxy(configuration.host)
     return ClusterAccess(
         configuration, TokenFile(token), impersonation_headers(identity.applied_to({}))
     )
@@ -173,11 +173,7 @@ def _from_kubeconfig(files: str, context: str | None, identity: Identity) -> Clu
     configuration = Configuration()
     loader.load_and_set(configuration)
     configuration.host = _without_secrets(configuration.host)
-    if "proxy-url" in cluster:
-        # Version 35 of the client library ignores this field.
-        configuration.proxy = cluster["proxy-url"]
-    else:
-        _skip_proxy_for_loopback(configuration)
+    configuration.proxy = choose_proxy(configuration.host, cluster.get("proxy-url"))
     plugin = None
     if plugin_fields and _OWN_CREDENTIALS.isdisjoint(user) and not configuration.api_key:
         folder = Path(entry.path).absolute().parent
@@ -253,9 +249,3 @@ def _authorization_header(configuration: Configuration) -> str | None:
         return configuration.get_api_key_with_prefix(name)
     except Exception as error:
         raise NotConfigured(f"cannot renew the credentials: {error}") from error
-
-
-def _skip_proxy_for_loopback(configuration: Configuration) -> None:
-    # Like Go clients, ignore the proxy from the environment for a loopback address.
-    if urlsplit(configuration.host).hostname in LOOPBACK:
-        configuration.proxy = None
