@@ -28,6 +28,19 @@ CPU_LABEL_SUFFIXES: Final = ("/instance-cpu", "/sku-cpu")
 _FAMILY_LABEL_SUFFIXES: Final = ("/instance-family", "/sku-family")
 _AUTO_MODE_SIZE_LABEL: Final = "eks.amazonaws.com/instance-size"
 _EC2_SIZE_LABELS: Final = ("karpenter.k8s.aws/instance-size", _AUTO_MODE_SIZE_LABEL)
+_FLEX_LABEL: Final = "karpenter.k8s.aws/instance-capability-flex"
+_FLEX_FAMILIES: Final = (
+    "c7g-flex",
+    "c7i-flex",
+    "c8g-flex",
+    "c8i-flex",
+    "m7g-flex",
+    "m7i-flex",
+    "m8g-flex",
+    "m8i-flex",
+    "r8i-flex",
+)
+"""The families to name if the provider is too old to set ``_FLEX_LABEL``."""
 _CONFIGURED_MAX_PODS: Final = frozenset({110, 250})
 """The usual values of a ``maxPods`` setting, which is the same for machines of all sizes."""
 _MOST_SLOTS_RESERVED: Final = Fraction(3, 2)
@@ -42,18 +55,20 @@ class _Ec2Size(NamedTuple):
     """The values of ``instance-size`` that offer less, although burstable types have enough CPUs."""
     pod_slots: int
     pod_enis: int
+    flex_pod_enis: int
+    """The lower limit of the ``-flex`` families, such as ``m7i-flex``."""
 
 
 # The figures are from the instance type reference of karpenter-provider-aws.
 _EC2_SIZES: Final = (
-    _Ec2Size(1, (), 4, 4),
-    _Ec2Size(1, ("nano", "micro"), 8, 4),
-    _Ec2Size(2, ("nano", "micro", "small"), 17, 9),
-    _Ec2Size(2, ("nano", "micro", "small", "medium"), 29, 9),
-    _Ec2Size(4, (), 58, 18),
-    _Ec2Size(8, (), 58, 38),
-    _Ec2Size(16, (), 234, 54),
-    _Ec2Size(64, (), 737, 106),
+    _Ec2Size(1, (), 4, 4, 1),
+    _Ec2Size(1, ("nano", "micro"), 8, 4, 1),
+    _Ec2Size(2, ("nano", "micro", "small"), 17, 9, 3),
+    _Ec2Size(2, ("nano", "micro", "small", "medium"), 29, 9, 3),
+    _Ec2Size(4, (), 58, 18, 8),
+    _Ec2Size(8, (), 58, 38, 18),
+    _Ec2Size(16, (), 234, 54, 34),
+    _Ec2Size(64, (), 737, 106, 47),
 )
 
 
@@ -101,14 +116,33 @@ def _on_ec2(old: Node, size_label: str, slots: Fraction, enis: Fraction) -> Mini
     scarcity = up_to_old[-1].pod_slots / (old.allocatable or {})[PODS_RESOURCE]
     if scarcity > 1:
         slots *= min(scarcity, _MOST_SLOTS_RESERVED)
+    is_flex = "-flex." in old.labels.get(names.INSTANCE_TYPE_LABEL, "")
     for size in up_to_old:
-        if slots <= size.pod_slots and enis <= size.pod_enis:
-            rules = _at_least(old, size.cpus)
-            if size.smaller_sizes:
-                rules += (Requirement(size_label, "NotIn", size.smaller_sizes),)
-            return MinimumSize(size.cpus, rules)
+        if slots > size.pod_slots or enis > size.pod_enis:
+            continue
+        flex_is_enough = enis <= size.flex_pod_enis
+        # The NodePool may allow only flex types, so look for a size at which they have enough.
+        if is_flex and not flex_is_enough:
+            continue
+        rules = _at_least(old, size.cpus)
+        if size.smaller_sizes:
+            rules += (Requirement(size_label, "NotIn", size.smaller_sizes),)
+        # Karpenter would otherwise often choose a flex type, because they are cheaper.
+        if not flex_is_enough:
+            rules += _not_flex(old)
+        return MinimumSize(size.cpus, rules)
     # The old node's family offers more than others. A larger size would cost at least twice as much.
     return MinimumSize(cpus, (*as_large_as(old), *same_family(old)))
+
+
+def _not_flex(old: Node) -> tuple[Requirement, ...]:
+    """Return a requirement that excludes the ``-flex`` families, by a label that the provider knows."""
+    if _FLEX_LABEL in old.labels:
+        return (Requirement(_FLEX_LABEL, "NotIn", ("true",)),)
+    key = _provider_label(old, _FAMILY_LABEL_SUFFIXES)
+    if key is None:
+        return ()
+    return (Requirement(key, "NotIn", _FLEX_FAMILIES),)
 
 
 def size_after_rejection(old: Node, too_small: Sequence[Node]) -> tuple[Requirement, ...]:

@@ -47,10 +47,18 @@ MACHINES = {
     "m5.2xlarge": Machine(8, 58, 38),
     "m5.4xlarge": Machine(16, 234, 54),
 }
+FLEX_MACHINES = {
+    "m7i-flex.large": Machine(2, 29, 3),
+    "m7i-flex.xlarge": Machine(4, 58, 8),
+    "m7i-flex.2xlarge": Machine(8, 58, 18),
+    "m7i-flex.4xlarge": Machine(16, 234, 34),
+}
+ALL_MACHINES = MACHINES | FLEX_MACHINES
+FLEX_LABEL = "karpenter.k8s.aws/instance-capability-flex"
 
 
 def node_of(name: str, slots: int | None = None, domain: str = "karpenter.k8s.aws") -> Node:
-    machine = MACHINES[name]
+    machine = ALL_MACHINES[name]
     family, size = name.split(".")
     labels = {
         names.INSTANCE_TYPE_LABEL: name,
@@ -185,6 +193,33 @@ def test_the_machine_still_has_an_interface_for_each_pod(
 ) -> None:
     offered = choice(build(node_of("m5.4xlarge", slots), small_pods(count, **{ENI: "1"})))
     assert min(MACHINES[name].enis for name in offered if MACHINES[name].enis) == fewest
+
+
+def choice_with_flex(old: str, enis: int, *, labelled: bool) -> list[str]:
+    """Return the types that have any interface for Pods. Only newer providers set the label for flex."""
+
+    def node(name: str) -> Node:
+        plain = node_of(name)
+        label = {FLEX_LABEL: str(name in FLEX_MACHINES).lower()} if labelled else {}
+        return replace(plain, labels={**plain.labels, **label})
+
+    rules = rules_of(build(node(old), small_pods(enis, **{ENI: "1"})))
+    with_enis = [node(name) for name, machine in ALL_MACHINES.items() if machine.enis]
+    return [one.name for one in with_enis if all(labels_satisfy(e, one.labels) for e in rules)]
+
+
+@pytest.mark.parametrize("labelled", [False, True])
+@pytest.mark.parametrize("old", ["m5.large", "m5.4xlarge", *FLEX_MACHINES])
+def test_no_flex_type_with_too_few_interfaces_is_in_the_choice(old: str, *, labelled: bool) -> None:
+    for enis in range(1, ALL_MACHINES[old].enis + 1):
+        offered = choice_with_flex(old, enis, labelled=labelled)
+        assert old in offered
+        assert min(ALL_MACHINES[name].enis for name in offered) >= enis
+
+
+def test_flex_types_stay_in_the_choice_if_they_have_enough_interfaces() -> None:
+    assert "m7i-flex.large" in choice_with_flex("m5.large", 0, labelled=True)
+    assert "m7i-flex.2xlarge" in choice_with_flex("m7i-flex.4xlarge", 18, labelled=True)
 
 
 def test_a_node_with_too_few_interfaces_is_rejected_as_too_small() -> None:
