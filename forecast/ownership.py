@@ -9,11 +9,12 @@ from hooks import names
 from hooks.protocol.disruption import is_installed_by_aks
 
 HELM: Final = "Helm"
+FLUX: Final = "Flux"
 RELEASE_NAMESPACE: Final = "meta.helm.sh/release-namespace"
 _ARGO: Final = "Argo CD"
 _SIGNS: Final = (
     (
-        "Flux",
+        FLUX,
         {"kustomize.toolkit.fluxcd.io/name", "helm.toolkit.fluxcd.io/name"},
         ("kustomize-controller", "helm-controller", "flux"),
     ),

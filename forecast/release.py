@@ -30,13 +30,16 @@ class Release:
     namespace: str
     """The namespace of Helm's record of the release."""
 
-    def upgrade_command(self, values: str) -> str:
-        """Return the command that sets chart values, or "" if the user does not run Helm directly."""
+    def upgrade_command(self, values: str = "") -> str:
+        """Return the command that upgrades with these values, or "" if the user does not run Helm."""
         if self.manager != HELM or not self.name:
             return ""
         words = ["helm", "upgrade", self.name, _CHART, "--namespace", self.namespace, "--wait"]
         # --reuse-values would also keep the defaults of an older chart.
-        return shlex.join([*words, "--reset-then-reuse-values", "--set", values])
+        words.append("--reset-then-reuse-values")
+        if values:
+            words += ["--set", values]
+        return shlex.join(words)
 
     def advice(self, values: str, manifests: str) -> str:
         """Return a sentence on how to set chart values, or to apply the equivalent folder of manifests."""

@@ -16,6 +16,8 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final, TypeAlias
 
+from forecast.ownership import FLUX
+from forecast.release import release_of
 from hooks import names
 from hooks.cluster.errors import ClusterError
 from hooks.cluster.resources import PODS
@@ -71,9 +73,32 @@ def check_controller_objects(installation: Installation) -> Outcome:
     if missing := [name for name, found in controllers.items() if found is None]:
         return failed(
             f"Metacontroller does not call all hooks, because this is missing: {', '.join(missing)}.",
-            "Apply noderotation's manifests or chart again, after Metacontroller's CRDs are installed.",
+            _how_to_create_controllers(installation),
         )
     return passed(f"These controller objects exist: {', '.join(controllers)}.")
+
+
+def _how_to_create_controllers(installation: Installation) -> str:
+    """Return the advice on missing controller objects, for the tool that has installed noderotation."""
+    general = (
+        "Apply noderotation's manifests or chart again, after Metacontroller's CRDs are installed."
+    )
+    if installation.hook_server is None:
+        return general
+    release = release_of(installation.hook_server.manifest)
+    # If the chart runs Metacontroller, the objects are Helm hooks, which run last.
+    if command := release.upgrade_command():
+        return (
+            "If `helm --wait` timed out, Helm may have stopped before it created these objects. Fix any "
+            f"Pod of noderotation or Metacontroller that is not Ready, and then run `{command}`."
+        )
+    # Flux's usual client does not notice the CRDs that an earlier Helm hook has created.
+    if release.manager == FLUX and release.name:
+        return (
+            "Set `spec.persistentClient: false` in the HelmRelease. Fix any Pod of noderotation or "
+            "Metacontroller that is not Ready, and then run `flux reconcile helmrelease --force` for it."
+        )
+    return general
 
 
 @dataclass(frozen=True, slots=True)

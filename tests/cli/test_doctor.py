@@ -127,6 +127,36 @@ def test_a_missing_crd_of_the_history_is_a_warning(run: Run, cluster: Cluster) -
     assert "not installed: nodeinventories.noderotation.io." in found["message"]
 
 
+HELM_RELEASE = {
+    "meta.helm.sh/release-name": "rotator",
+    "meta.helm.sh/release-namespace": "platform",
+}
+
+
+@pytest.mark.parametrize(
+    ("metadata", "advice"),
+    [
+        ({}, "Apply noderotation's manifests or chart again"),
+        (
+            {"annotations": HELM_RELEASE},
+            "`helm upgrade rotator build/chart --namespace platform --wait --reset-then-reuse-values`",
+        ),
+        (
+            {"annotations": HELM_RELEASE, "labels": {"helm.toolkit.fluxcd.io/name": "rotator"}},
+            "spec.persistentClient: false",
+        ),
+    ],
+)
+def test_the_advice_on_missing_controller_objects_suits_the_installer(
+    run: Run, cluster: Cluster, metadata: dict[str, object], advice: str
+) -> None:
+    cluster[DEPLOYMENT]["metadata"] |= metadata
+    del cluster[DECORATOR], cluster[COMPOSITE]
+    found = result(run, "controller-objects")
+    assert found["status"] == "failed"
+    assert advice in found["fix"]
+
+
 def test_an_older_crd_fails_with_the_missing_fields(run: Run, cluster: Cluster) -> None:
     assert result(run, "policy-crd")["status"] == "passed"
     schema = cluster[CRD]["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
