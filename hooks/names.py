@@ -292,6 +292,8 @@ WORKLOAD_LABEL: Final = PREFIX + "workload"
 """Pods of one namespace with the same value of this label count as one workload."""
 AWAIT_LABEL: Final = PREFIX + "await"
 """With the value ``"false"``, no rotation waits for the Pod to finish."""
+MOVE_IN_WINDOW: Final = PREFIX + "move-in-window"
+"""A Pod annotation. With ``"true"``, MoveFirst may evict the Pod in spite of its ``do-not-disrupt``."""
 
 # --- Annotations on a Deployment whose only Pod is replaced before it is evicted. ---
 DRAIN_PREFIX: Final = "graceful-drain.stonal.com/"

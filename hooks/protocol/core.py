@@ -282,6 +282,7 @@ def pod_from(shape: PodShape) -> Pod:
         claims_devices=bool(spec.get("resourceClaims")),
         # The graceful drain's own annotation blocks no drain, because a rollout removes the Pod.
         do_not_disrupt=_users_do_not_disrupt(annotations),
+        move_in_window=annotations.get("move_in_window"),
         outlives_drain=any(map(_tolerates_disrupted_taint, spec.get("tolerations") or ())),
         conditions=tuple(
             (entry["type"], entry["status"], entry.get("message") or "")

@@ -27,6 +27,7 @@ class KnownAnnotations(TypedDict, total=False):
     surge_for: Annotated[str, Field(alias=names.SURGE_FOR)]
     do_not_disrupt: Annotated[str, Field(alias=names.DO_NOT_DISRUPT)]
     owned: Annotated[str, Field(alias=names.DO_NOT_DISRUPT_OWNED)]
+    move_in_window: Annotated[str, Field(alias=names.MOVE_IN_WINDOW)]
     cordoned: Annotated[str, Field(alias=names.CORDONED)]
     deregistered_at: Annotated[str, Field(alias=names.DEREGISTERED_AT)]
     closed_for: Annotated[str, Field(alias=names.CLOSED_FOR)]

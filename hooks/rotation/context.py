@@ -26,6 +26,7 @@ from hooks.rotation.checks.guards import cancellation, delete_guard, move_guard,
 from hooks.rotation.checks.pool_checks import still_draining
 from hooks.rotation.checks.pre_delete import Objection, find_delete_objection
 from hooks.rotation.checks.pre_pull import fatal_pull
+from hooks.rotation.checks.released_pods import released_dead_pods
 from hooks.rotation.checks.rounds import pods_of_all_rounds, pods_of_later_rounds
 from hooks.rotation.checks.start import pool_blocker, start_blocker
 from hooks.rotation.checks.successor_pools import choose_pools, open_pools
@@ -437,7 +438,12 @@ class GovernedRotation(Rotation):
             return False
         if self.lane.delete_decided:
             return self.lane.moves_first
-        return not self.pool.move_problem and bool(self.pods_to_move or self.departures)
+        if self.pool.move_problem:
+            return False
+        if self.pods_to_move or self.departures:
+            return True
+        # Such a move has no replacement to watch, but Karpenter's drain would not evict these Pods.
+        return bool(released_dead_pods(self.reader, self.claim, self.now))
 
     @lazy
     def move_refusal(self) -> Reason | None:

@@ -11,10 +11,12 @@ from hooks.lazy import lazy
 from hooks.rotation.checks.failover import pods_kept_for_failover
 from hooks.rotation.checks.guards import is_dead, objection_to_drain, successor_refusal
 from hooks.rotation.checks.pre_delete import Objection
+from hooks.rotation.checks.released_pods import released_dead_pods
 from hooks.rotation.context import GovernedRotation
 from hooks.rotation.health.soak import soak_end
 from hooks.rotation.model.durations import SECOND, add_clamped, format_go_duration
 from hooks.rotation.model.moves import MoveState
+from hooks.rotation.model.pods import Pod
 from hooks.rotation.model.policy import OnLastChance
 from hooks.rotation.model.reader import ReadError, ReadTimeoutError
 from hooks.rotation.model.reasons import Reason
@@ -183,6 +185,14 @@ class MovingRotation(GovernedRotation):
             return False
         # An admission policy that refuses the reopening must not keep the old node for ever.
         return self.now - self.soak_ends <= self.patience
+
+    @lazy
+    def last_pods_to_evict(self) -> list[Pod]:
+        """The unready Pods that a complete move evicts, because Karpenter's drain would wait for them."""
+        # If an admission policy refuses the evictions, the checks before the deletion decide in the end.
+        if not self.is_complete or self.now - self.soak_ends > self.patience:
+            return []
+        return released_dead_pods(self.reader, self.claim, self.now)
 
     @property
     def needs_next_round(self) -> bool:

@@ -254,7 +254,7 @@ def _successor_is_up(rotation: GovernedRotation) -> bool:
 
 
 def _may_delete_after_move(rotation: MovingRotation) -> bool:
-    if rotation.awaits_reopening:
+    if rotation.awaits_reopening or rotation.last_pods_to_evict:
         return False
     is_over = rotation.is_complete or rotation.has_no_way_back or rotation.must_free_stuck_pod
     return is_over and not rotation.view.is_paused and rotation.last_objection is None

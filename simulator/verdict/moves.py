@@ -17,6 +17,7 @@ from simulator.verdict.queries import (
     CLOSED,
     DO_NOT_DISRUPT,
     MOVE,
+    MOVE_IN_WINDOW,
     World,
     annotation,
     is_leaving,
@@ -63,7 +64,7 @@ def _why_it_must_stay(world: World, move: Rotation, pod: Object, before: Counter
     workload = workload_of(pod)
     if workload is None or workload.kind == "Job":
         return "nothing continues its work"
-    if annotation(pod, DO_NOT_DISRUPT) == "true":
+    if annotation(pod, DO_NOT_DISRUPT) == "true" and annotation(pod, MOVE_IN_WINDOW) != "true":
         return "it has do-not-disrupt"
     if not all(map(is_leaving, placeholders(world, move.claim))):
         return "the placeholder still occupied the successor"

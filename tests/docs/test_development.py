@@ -53,6 +53,7 @@ def test_the_page_about_the_rotation_lists_every_annotation() -> None:
         names.REPORTING_CONTROLLER,
         names.WORKLOAD_LABEL,
         names.AWAIT_LABEL,
+        names.MOVE_IN_WINDOW,
         # These are on RotationRecords, which are no state of a rotation.
         names.OUTCOME_LABEL,
         names.ENDED_ON_LABEL,

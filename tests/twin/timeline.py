@@ -47,6 +47,7 @@ DORMANT = "example.com/dormant-until"
 OWN_ALARM = "WorkloadsFail"
 """The name of the alert that a team has without noderotation, for lasting outages and crash loops."""
 DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+MOVE_IN_WINDOW = "noderotation.io/move-in-window"
 
 
 def pool_of(node_or_claim: Obj) -> str:
@@ -458,7 +459,10 @@ class Timeline:
             if not eviction.accepted and (eviction.refused_by_pdb or at >= move.end):
                 continue
             killed = not is_service(pod) and is_serving(pod)
-            yield Stop(pod, at, move, forced=is_protected(pod, at), killed=killed)
+            # The annotation allows only the evictions of a move. A drain still has to force the Pod.
+            is_allowed = annotations_of(pod).get(MOVE_IN_WINDOW) == "true"
+            forced = is_protected(pod, at) and not is_allowed
+            yield Stop(pod, at, move, forced=forced, killed=killed)
 
     def _move_with(self, eviction: Eviction) -> Move:
         """Return the move for which a Pod was evicted. There is no eviction outside a move."""

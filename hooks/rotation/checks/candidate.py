@@ -18,6 +18,7 @@ from hooks.rotation.checks.drain_blockers import describe_held_pods, why_drain_c
 from hooks.rotation.checks.drift_soak import last_overtaken_soak, rollout_blocker
 from hooks.rotation.checks.failing_pods import blocker_of_any_drain, failures_under
 from hooks.rotation.checks.hazards import Hazard, hazards_under, is_last_chance
+from hooks.rotation.checks.released_pods import released_pods
 from hooks.rotation.checks.successor_pools import choose_pools
 from hooks.rotation.health.moved_pods import FailingPod
 from hooks.rotation.model.blockers import StartBlocker
@@ -343,6 +344,14 @@ class Candidate:
         )
 
     @lazy
+    def released(self) -> frozenset[str]:
+        """The Pods whose ``do-not-disrupt`` does not block this rotation, because its move evicts them."""
+        if not self.moves_first:
+            return frozenset()
+        situation = self.situation
+        return released_pods(self.reader, situation.policy.safety, self.claim, situation.now)
+
+    @lazy
     def size(self) -> str:
         """The size class of the successor, or "" if no other surge can run beside this one."""
         concurrent = self.mode is Mode.SURGE and self.situation.policy.parallelism > 1
@@ -381,12 +390,12 @@ class Candidate:
     def drain_problem(self) -> str | None:
         """Return why Karpenter could never evict one of the Node's Pods, or None if the drain can end."""
         safety = self.situation.policy.safety
-        return why_drain_cannot_finish(self.reader, safety, self.claim)
+        return why_drain_cannot_finish(self.reader, safety, self.claim, self.released)
 
     def has_held_pods(self) -> bool:
         """Return whether a Pod on the Node can never be evicted."""
         safety = self.situation.policy.safety
-        return bool(describe_held_pods(self.reader, safety, self.claim))
+        return bool(describe_held_pods(self.reader, safety, self.claim, self.released))
 
     def hazards(self) -> list[Hazard]:
         """Return the ways in which a drain would harm the Node's Pods now, most serious first."""

@@ -9,7 +9,8 @@ The rules follow those of Karpenter and of the Kubernetes eviction API.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Container, Iterable, Sequence
+from dataclasses import replace
 from datetime import datetime
 from itertools import accumulate, islice
 from typing import Final
@@ -23,7 +24,11 @@ from hooks.rotation.checks.budgets import (
     remark_on_owner,
 )
 from hooks.rotation.model.durations import ZERO, format_timestamp
-from hooks.rotation.model.eviction import do_not_disrupt_blocker, refusing_budgets
+from hooks.rotation.model.eviction import (
+    do_not_disrupt_blocker,
+    refusing_budgets,
+    remark_on_move_in_window,
+)
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import WAIT_AFTER_GRACE, Budget, Pod, pdb_selects_pod
@@ -170,18 +175,23 @@ def must_release_dead_pods(reader: Reader, claim: Claim) -> bool:
     return False
 
 
-def why_drain_cannot_finish(reader: Reader, safety: Safety, claim: Claim) -> str | None:
-    """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish."""
+def why_drain_cannot_finish(
+    reader: Reader, safety: Safety, claim: Claim, released: Container[str] = ()
+) -> str | None:
+    """Return why a drain of the NodeClaim's Node could never finish, or None if the drain can finish.
+
+    ``released`` names the Pods whose ``do-not-disrupt`` does not count, because a move evicts them first.
+    """
     # A terminationGracePeriod ends every drain, so the Pods and PDBs need not be read.
     if claim.termination_grace_period is not None:
         return None
-    pods = reader.pods_on(claim.node_name)
+    pods = _without_protection(reader.pods_on(claim.node_name), released)
     budgets = pdbs_after_failover(reader, safety, pods)
     blocked_pods = describe_unevictable_pods(reader, pods, budgets, deadline(claim))
     if not blocked_pods:
         binding = [budget for budget in budgets if not is_operator_managed(safety, budget)]
         return _why_unready_pods_stay(reader, claim, pods, binding)
-    blocked_for_good = describe_held_pods(reader, safety, claim)
+    blocked_for_good = describe_held_pods(reader, safety, claim, released)
     if not blocked_for_good:
         return (
             f"Karpenter cannot evict {join_for_event(blocked_pods.values())}, and the node has no"
@@ -211,12 +221,19 @@ def _why_unready_pods_stay(
     )
 
 
-def describe_held_pods(reader: Reader, safety: Safety, claim: Claim) -> dict[str, str]:
+def describe_held_pods(
+    reader: Reader, safety: Safety, claim: Claim, released: Container[str] = ()
+) -> dict[str, str]:
     """Describe each Pod on the NodeClaim's Node that can never be evicted and does not run to completion."""
-    pods = reader.pods_on(claim.node_name)
+    pods = _without_protection(reader.pods_on(claim.node_name), released)
     budgets = pdbs_after_failover(reader, safety, pods)
     lasting = (pod for pod in pods if not pod.runs_to_completion)
     return describe_unevictable_pods(reader, lasting, budgets, deadline(claim))
+
+
+def _without_protection(pods: Iterable[Pod], released: Container[str]) -> list[Pod]:
+    """Return the Pods, of which those named in ``released`` have lost their ``do-not-disrupt``."""
+    return [replace(pod, do_not_disrupt=None) if pod.key in released else pod for pod in pods]
 
 
 def pdbs_after_failover(reader: Reader, safety: Safety, pods: Sequence[Pod]) -> list[Budget]:
@@ -257,12 +274,19 @@ def _blocker_past_expiry(pod: Pod, expiry: datetime | None) -> str:
     blocker = (
         do_not_disrupt_blocker(pod, expiry) if expiry and isinstance(pod.started, datetime) else ""
     )
-    return blocker and f"{blocker}, which is after the node expires"
+    return blocker and f"{blocker}, which is after the node expires{remark_on_move_in_window(pod)}"
 
 
 def _permanent_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> str:
-    if pod.do_not_disrupt == names.TRUE:
-        return names.DO_NOT_DISRUPT
+    if pod.do_not_disrupt != names.TRUE:
+        return _permanent_pdb_blocker(reader, pod, budgets)
+    # The PDB is what keeps a move from evicting such a Pod, so the user has to change the PDB.
+    if pod.consents_to_move and (blocker := _permanent_pdb_blocker(reader, pod, budgets)):
+        return blocker
+    return names.DO_NOT_DISRUPT + remark_on_move_in_window(pod)
+
+
+def _permanent_pdb_blocker(reader: Reader, pod: Pod, budgets: Sequence[Budget]) -> str:
     # The eviction API ignores PDBs for a Pending Pod.
     matching = [pdb for pdb in budgets if pdb_selects_pod(pdb, pod) and pod.phase != "Pending"]
     if len(matching) > 1:

@@ -44,6 +44,7 @@ from hooks.rotation.checks.lasting import (
     outlook_of_protection,
     outlook_of_shortage,
 )
+from hooks.rotation.checks.released_pods import released_pods
 from hooks.rotation.checks.rounds import pods_of_all_rounds
 from hooks.rotation.health.controllers import (
     belongs_to,
@@ -64,7 +65,7 @@ from hooks.rotation.model.durations import (
     format_go_duration,
     format_timestamp,
 )
-from hooks.rotation.model.eviction import do_not_disrupt_blocker
+from hooks.rotation.model.eviction import do_not_disrupt_blocker, remark_on_move_in_window
 from hooks.rotation.model.lane import Lane
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
@@ -113,15 +114,17 @@ def find_hazards(
     pods = [pod for pod in pods_to_drain(reader.pods_on(claim.node_name)) if not pod.deleting]
     budgets = read_budgets(reader, safety, pods)
     moved: frozenset[str] = frozenset()
+    released: frozenset[str] = frozenset()
     if moves_first and any(_why_deleted_at_once(pod, claim) for pod in pods):
         moved = frozenset(pod.key for pod in pods_of_all_rounds(reader, safety, claim, now))
     if moves_first:
+        released = released_pods(reader, safety, claim, now)
         # A move evicts the hung Pods first, and their replacements are expected to open the PDB.
         hung = hung_pods(pods, safety.recovery_timeout, now)
         budgets = [replace(b, allowed=1) if pods_that_close(b, hung) else b for b in budgets]
     found: list[Hazard] = []
     for pod in (pod for pod in pods if pod.surge_for is None):
-        protections = list(_protection_hazards(pod, claim, now))
+        protections = [] if pod.key in released else list(_protection_hazards(pod, claim, now))
         # A service that the node has broken has nothing left to protect.
         if protections and (
             pod.ready or pod.runs_to_completion or not must_release_dead_pods(reader, claim)
@@ -274,7 +277,8 @@ def _protection_hazards(pod: Pod, claim: Claim, now: datetime) -> Iterator[Hazar
     protection = do_not_disrupt_blocker(pod, add_clamped(now, max(grace - pod.grace, ZERO)))
     if protection:
         reason = Reason.JOB_PROTECTED if is_expected_to_finish(pod, now) else Reason.POD_PROTECTED
-        yield _hazard(reason, pod, f"has {protection}", outlook_of_protection(pod, claim))
+        why = f"has {protection}{remark_on_move_in_window(pod)}"
+        yield _hazard(reason, pod, why, outlook_of_protection(pod, claim))
 
 
 class _Drain(NamedTuple):

@@ -23,6 +23,7 @@ from hooks.rotation.checks.failover import (
 )
 from hooks.rotation.checks.hazards import blocking_hazard, hazards_under, is_last_chance
 from hooks.rotation.checks.pre_pull import current_pull, fatal_pull, is_pull_over
+from hooks.rotation.checks.released_pods import released_pods
 from hooks.rotation.checks.rounds import pods_for_successor
 from hooks.rotation.checks.successor_pools import Policies
 from hooks.rotation.health.revisions import claim_of_node
@@ -77,7 +78,11 @@ def find_delete_objection(
         return Objection(
             Reason.OPTED_OUT, f"A user has set karpenter.sh/do-not-disrupt on Node {node.name}"
         )
-    drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim)
+    released: frozenset[str] = frozenset()
+    # `write.policy` has `move_first` only while the move has yet to begin.
+    if write.policy.move_first:
+        released = released_pods(reader, write.policy.safety, claim, write.now)
+    drain_problem = why_drain_cannot_finish(reader, write.policy.safety, claim, released)
     if drain_problem is not None:
         return Objection(Reason.DRAIN_CANNOT_END, drain_problem)
     # After a move, the Pods that run on the successor have shown more than the checks of that node could.

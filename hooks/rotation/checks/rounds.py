@@ -40,8 +40,9 @@ def forbids_old_instance_type(pool: Pool, node: Node) -> bool:
 def pods_of_all_rounds(reader: Reader, safety: Safety, claim: Claim, now: datetime) -> list[Pod]:
     """Return the Pods that noderotation would move off the NodeClaim's Node."""
     pods = reader.pods_on(claim.node_name)
+    consenting = {pod.key for pod in pods if pod.consents_to_move}
     # A node with a Pod that can never be evicted is rotated only if Karpenter may force that Pod.
-    left = {*describe_held_pods(reader, safety, claim), *tied_pods(reader, pods)}
+    left = {*describe_held_pods(reader, safety, claim, consenting), *tied_pods(reader, pods)}
     return [pod for pod in movable_pods(pods, now) if pod.key not in left]
 
 

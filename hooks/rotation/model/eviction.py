@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
+from typing import Final
 
 from hooks import names
 from hooks.rotation.model.durations import ZERO, add_clamped, format_timestamp, parse_duration
 from hooks.rotation.model.pods import Budget, Pod, pdb_selects_pod
+
+_MAX_QUOTED_LENGTH: Final = 32
 
 
 def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
@@ -27,6 +30,20 @@ def do_not_disrupt_blocker(pod: Pod, now: datetime) -> str:
         return f"{names.DO_NOT_DISRUPT} for {text} from the Pod's start"
     until = add_clamped(pod.started, duration)
     return f"{names.DO_NOT_DISRUPT} until {format_timestamp(until)}" if now < until else ""
+
+
+def remark_on_move_in_window(pod: Pod) -> str:
+    """Return the end of a sentence that says why ``move-in-window`` does not help a blocking Pod, or ""."""
+    if pod.move_in_window is None:
+        return ""
+    if not pod.consents_to_move:
+        found = pod.move_in_window[:_MAX_QUOTED_LENGTH]
+        return f', and its {names.MOVE_IN_WINDOW} is {found!r} but must be "true"'
+    if pod.runs_to_completion:
+        return f", and {names.MOVE_IN_WINDOW} does not apply to a Pod that runs to completion"
+    if not pod.ready:
+        return f", and {names.MOVE_IN_WINDOW} does not apply while the Pod is not Ready"
+    return f", and {names.MOVE_IN_WINDOW} applies only if MoveFirst can evict the Pod"
 
 
 def refusing_budgets(pod: Pod, budgets: Iterable[Budget]) -> list[Budget]:

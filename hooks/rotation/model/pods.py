@@ -132,6 +132,8 @@ class Pod:
     node_selector: Mapping[str, str] = field(default_factory=dict)
     required_node_terms: tuple[tuple[Requirement, ...], ...] = ()
     do_not_disrupt: str | None = None
+    move_in_window: str | None = None
+    """The value of the annotation ``move-in-window`` as the user wrote it, so that a message can quote it."""
     outlives_drain: bool = False
     """Whether the Pod tolerates the ``karpenter.sh/disrupted`` taint, so a drain does not wait for it."""
     conditions: tuple[tuple[str, str, str], ...] = ()
@@ -237,6 +239,11 @@ class Pod:
     def declines_wait(self) -> bool:
         """Whether a label says that no rotation should wait for the Pod to finish."""
         return self.labels.get(names.AWAIT_LABEL) == "false"
+
+    @property
+    def consents_to_move(self) -> bool:
+        """Whether an annotation lets a move evict the Pod in spite of its ``do-not-disrupt``."""
+        return self.move_in_window == names.TRUE
 
     @property
     def has_builtin_controller(self) -> bool:

@@ -38,8 +38,9 @@ def may_be_evicted(pod: Pod, now: datetime) -> bool:
     # The replacement could be put on the old node again.
     if pod.assigned_at_creation or first_untolerated_taint(pod, _CORDON) is None:
         return False
-    # Karpenter honors this annotation, but the Eviction API does not.
-    if do_not_disrupt_blocker(pod, now):
+    # Karpenter honors this annotation, but the Eviction API does not. So a Pod can allow a move, and
+    # still be safe from Karpenter.
+    if do_not_disrupt_blocker(pod, now) and not pod.consents_to_move:
         return False
     # If that Pod failed on the successor, nothing would be left to send the other Pods back.
     return not runs_rotations(pod)

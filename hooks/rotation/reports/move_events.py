@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from hooks import names
+from hooks.rotation.checks.released_pods import released_dead_pods
 from hooks.rotation.context import Rotation, View
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.moves import MoveRefusals, MoveState
@@ -34,7 +35,12 @@ def move_started_event(rotation: Rotation, move: MoveState) -> EmitEvent:
         f"The successor {move.successor} is ready. noderotation is moving {pods} off Node"
         f" {rotation.claim.node_name}, and keeps that Node until the new Pods are Ready."
     )
-    if move.scouts:
+    if not move.total_pods and released_dead_pods(rotation.reader, rotation.claim, rotation.now):
+        note = (
+            f"The successor {move.successor} is ready. noderotation is evicting the unready Pods on Node"
+            f" {rotation.claim.node_name} that have the annotation {names.MOVE_IN_WINDOW}."
+        )
+    elif move.scouts:
         note += " One Pod at a time is moved until one is Ready on the successor."
     return attempt_event(rotation.pool, rotation.claim, Reason.MOVE_STARTED, note, rotation.now)
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from hooks.lazy import lazy
 from hooks.rotation.checks.candidate import Situation
 from hooks.rotation.checks.drain_blockers import describe_held_pods
+from hooks.rotation.checks.released_pods import released_pods
 from hooks.rotation.model.blockers import NodeCheckResult
 from hooks.rotation.model.nodes import Claim
 from hooks.rotation.model.reader import Reader, ReadError, ReadTimeoutError
@@ -51,8 +52,11 @@ class LoadReader:
     def _read(self, situation: Situation, claim: Claim) -> NodeCheckResult:
         reader = self._brief_reader
         policy = situation.policy
+        released: frozenset[str] = frozenset()
         try:
-            held = describe_held_pods(reader, policy.safety, claim)
+            if policy.move_first and not situation.pool.move_problem:
+                released = released_pods(reader, policy.safety, claim, situation.now)
+            held = describe_held_pods(reader, policy.safety, claim, released)
             workloads = workloads_on(reader, claim.node_name)
         except ReadTimeoutError:
             raise

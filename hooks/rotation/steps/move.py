@@ -141,6 +141,8 @@ def move_pods(rotation: MovingRotation) -> Decision:
                 rotation.reader, turn, rotation.kept_pods, rotation.patience, now
             )
             writes += evict(rotation, move, pods[: turn.count + _MAX_REFUSALS], turn.count)
+        last = rotation.last_pods_to_evict
+        writes += evict(rotation, move, last, len(last))
     return keep_moving(rotation, move, writes)
 
 
