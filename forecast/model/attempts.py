@@ -236,13 +236,14 @@ class AttemptPredictor:
         ``deleted`` is the time at which the old NodeClaim is deleted and the drain begins.
         """
         grace = node.claim.termination_grace_period
+        load = node.load if mode is Mode.SURGE else node.load.without_move()
         # If a Pod cannot be evicted, the drain lasts for the whole terminationGracePeriod, or forever if
         # the NodeClaim has none.
         # A drain that has already begun exhausts PodDisruptionBudgets by itself, which is no hazard.
-        hazards = node.load.hazards_at(deleted) if deleted >= self._forecast_start else ()
-        refused = deleted >= self._forecast_start and node.load.refuses_drain_at(deleted)
+        hazards = load.hazards_at(deleted) if deleted >= self._forecast_start else ()
+        refused = deleted >= self._forecast_start and load.refuses_drain_at(deleted)
         usual = self._assumptions.drain_time_after(move, self._policy, grace)
-        drain_time = duration_or_none(grace) if node.load.held or refused else usual
+        drain_time = duration_or_none(grace) if load.held or refused else usual
         if drain_time is not None and node.load.jobs_end is not None:
             # The drain waits for protected Jobs, but no longer than the terminationGracePeriod.
             wait = node.load.jobs_end - deleted

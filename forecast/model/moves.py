@@ -115,10 +115,20 @@ def moves_of(
     return moves
 
 
+def _is_released_while_unready(replica: Replica, drain: Drain) -> bool:
+    """Return whether noderotation evicts the unready Pod just before the drain, which would wait for it."""
+    life = drain.life
+    if replica.pod.ready or life.rotation is None or not life.has_new_node_first:
+        return False
+    return replica.pod.key in life.load.protected.released
+
+
 def _moved_first(
     replica: Replica, replicas: Sequence[Replica], drain: Drain, protection: Protection
 ) -> PodMove | None:
     """Return the move of a Pod that noderotation evicts before the drain, or None for any other Pod."""
+    if _is_released_while_unready(replica, drain):
+        return _move(replica, drain, drain.start)
     for planned in (attempt.move for attempt in drain.life.attempts):
         if planned is None or (times := planned.pods.get(replica.pod.key)) is None:
             continue

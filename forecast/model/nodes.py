@@ -16,6 +16,7 @@ from forecast.model.fleet import Fleet
 from forecast.model.hazards import expected_hazards, expected_waits, with_job_ends
 from forecast.model.job_ends import expected_end
 from forecast.model.movable import movable_pods_of
+from forecast.model.move_in_window import protected_pods_of, with_advice_on_annotation
 from forecast.model.other_pools import first_unfrozen, pools_taking_over
 from forecast.model.simulated_node import Cause, ExpectedHazard, NodeLoad, SimulatedNode
 from hooks import names
@@ -100,7 +101,7 @@ def existing_nodes_of(
         )
         load = NodeLoad(
             candidate.workloads,
-            describe_held_pods(fleet, policy.safety, claim),
+            describe_held_pods(fleet, policy.safety, claim, candidate.released),
             limits_blocking_successor(obs, fleet, claim, in_its_place=not surging),
             size_class=size_class(policy, claim, candidate.node, pods) if surging else "",
             hazards=hazards if policy.safety.enforce else (),
@@ -114,6 +115,7 @@ def existing_nodes_of(
             load = replace(
                 load,
                 movable=movable,
+                protected=protected_pods_of(fleet, candidate),
                 room_elsewhere_from=first_unfrozen(others, obs.now),
                 pools_elsewhere=frozenset(other.name for other in others),
             )
@@ -140,7 +142,9 @@ def existing_nodes_of(
         node.node_name = claim.node_name
         if policy.fallback and surging and skip_cause is None:
             fallback_blocker = _lasting_blocker(replace(candidate, mode=Mode.FALLBACK))
-            node.fallback_skip_cause = _skip_cause(obs, claim, fallback_blocker, load)
+            node.fallback_skip_cause = _skip_cause(
+                obs, claim, fallback_blocker, load.without_move()
+            )
         nodes.append(node)
     return tuple(nodes)
 
@@ -274,7 +278,10 @@ def successor_of(old: SimulatedNode, pool: Pool, now: datetime) -> SimulatedNode
     # A primary keeps any node from being deleted without a successor.
     if old.skip_cause is not None and old.skip_cause.code == Reason.DISRUPTION_NOT_ALLOWED:
         skip_cause = skip_cause or old.skip_cause
-    return SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
+    node = SimulatedNode(claim, old.origin, deadline(claim), load, old.generation + 1, skip_cause)
+    if skip_cause is None:
+        node.fallback_skip_cause = _endless_drain_cause(claim, load.without_move())
+    return node
 
 
 def _skip_cause(
@@ -316,9 +323,14 @@ def _endless_drain_cause(claim: Claim, load: NodeLoad) -> Cause | None:
     A drain never ends if a Pod cannot be evicted and the NodeClaim has no ``terminationGracePeriod``.
     """
     if load.held and claim.termination_grace_period is None:
+        advice = ""
+        if not load.protected.releasable.isdisjoint(load.held):
+            general = causes.advice(Reason.DRAIN_CANNOT_END)
+            advice = with_advice_on_annotation(general, load, load.held)
         return Cause(
             Reason.DRAIN_CANNOT_END,
             f"Karpenter will not be able to evict {join_first(load.held.values())}.",
+            advice,
         )
     return None
 

@@ -12,6 +12,7 @@ from forecast.model import causes
 from forecast.model.causes import Meaning
 from forecast.model.fleet import Fleet
 from forecast.model.graceful_drain import Protection
+from forecast.model.move_in_window import with_advice_on_annotation
 from forecast.model.simulated_node import Cause, SimulatedNode
 from hooks.rotation.checks.drain_blockers import join_first
 from hooks.rotation.checks.hazards import Hazard, queued_for
@@ -121,10 +122,12 @@ def find_obstacles(
                     " terminationGracePeriod), and Karpenter will then delete the remaining Pods by force"
                 ),
                 f"Karpenter will not be able to evict {join_first(node.load.held.values())}.",
-                (
+                with_advice_on_annotation(
                     "Change each blocking PodDisruptionBudget to allow an eviction, and make sure "
                     "that no Pod is covered by more than one. Remove any do-not-disrupt annotation "
-                    "from the blocked Pods."
+                    "from the blocked Pods.",
+                    node.load,
+                    node.load.held,
                 ),
                 node.load.held.keys(),
             )
@@ -171,4 +174,6 @@ def _hazard_obstacle(
     meaning = Meaning(causes.meaning(cause.code), outlook)
     pods = [hazard.pod for hazard in hazards]
     advice = causes.advice_for(cause, node.claim.pool)
+    if cause.code == Reason.POD_PROTECTED:
+        advice = with_advice_on_annotation(advice, node.load, pods)
     return Obstacle(node, cause.code, meaning, cause.detail, advice, pods)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from datetime import datetime
 from types import MappingProxyType
 from typing import Final, NamedTuple
@@ -11,6 +11,7 @@ from forecast.model.causes import Meaning
 from forecast.model.comparison import Comparison
 from forecast.model.fleet import Fleet
 from forecast.model.job_ends import expected_end, latest_end, protection_period
+from forecast.model.move_in_window import AGAINST_CONSOLIDATION
 from forecast.model.moves import PodMove
 from forecast.model.obstacles import (
     DRAIN_FORCED,
@@ -192,6 +193,18 @@ class PodRisk(NamedTuple):
     detail: str
     # When the harm is expected, if the finding depends on the time.
     at: datetime | None = None
+    # A sentence of advice that would not help every Pod with this code, or "".
+    further_advice: str = ""
+
+    @property
+    def advice(self) -> str:
+        """What the user can do about the risk to this Pod."""
+        return f"{EXPLANATIONS[self.code][1]} {self.further_advice}".rstrip()
+
+
+def advice_for_all(risks: Iterable[PodRisk]) -> str:
+    """Return the advice for risks that have the same code, including what helps only some of their Pods."""
+    return max((risk.advice for risk in risks), key=len)
 
 
 def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[PodRisk]:
@@ -234,8 +247,22 @@ def find_pod_risks(fleet: Fleet, plan: Plan, comparison: Comparison) -> list[Pod
     for each in scaled_budgets(fleet, comparison.replicas):
         if each.replica.claim is not None:
             risks.append(PodRisk(PDB_CLOSES, each.replica.pod, each.replica.claim, each.detail))
+    risks = [_with_advice_on_consolidation(fleet, risk, moved) for risk in risks]
     order = list(EXPLANATIONS)
     return sorted(risks, key=lambda r: (order.index(r.code), r.at or plan.now, r.pod.key))
+
+
+def _with_advice_on_consolidation(fleet: Fleet, risk: PodRisk, moved: Container[str]) -> PodRisk:
+    """Return the risk, with the annotations that would confine a single Pod's downtime to the windows."""
+    if risk.code != SINGLE_STATEFUL_POD or risk.pod.do_not_disrupt == names.TRUE:
+        return risk
+    # On a Pod that no move evicts, do-not-disrupt would block the rotation.
+    if risk.pod.key not in moved:
+        return risk
+    disruption = fleet.disruptions.get(risk.claim.pool)
+    if fleet.node_pools[risk.claim.pool].static or (disruption and not disruption.consolidates):
+        return risk
+    return risk._replace(further_advice=AGAINST_CONSOLIDATION)
 
 
 def _stranded_risks(comparison: Comparison, examined: Container[str]) -> Iterator[PodRisk]:

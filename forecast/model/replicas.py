@@ -50,8 +50,17 @@ class Replica(NamedTuple):
     @property
     def lasting_blocker(self) -> str:
         """What refuses every eviction of the Pod, however long the drain waits, or "" if nothing does."""
-        if self.pod.do_not_disrupt == names.TRUE:
+        if self.pod.do_not_disrupt == names.TRUE and not self.is_kept_from_moving_by_pdb:
             return names.DO_NOT_DISRUPT
+        return self._lasting_pdb_blocker
+
+    @property
+    def is_kept_from_moving_by_pdb(self) -> bool:
+        """Whether the Pod has ``move-in-window``, so that its PDB is the blocker to remove first."""
+        return self.pod.consents_to_move and bool(self._lasting_pdb_blocker)
+
+    @property
+    def _lasting_pdb_blocker(self) -> str:
         if len(self.budgets) > 1:
             return f"{len(self.budgets)} overlapping PodDisruptionBudgets"
         if self.budgets and self.budgets[0].never_allows:

@@ -16,6 +16,7 @@ from forecast.model.policy_changes import DEFAULT_WINDOW, own_recreate_policy
 from forecast.wording import all_named
 from hooks import names
 from hooks.rotation.checks.hazards import Hazard, find_hazards
+from hooks.rotation.checks.released_pods import released_pods
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.nodes import Claim
@@ -126,7 +127,8 @@ class _Editor:
 
     def unprotect_pods(self) -> Iterator[str]:
         """Remove do-not-disrupt from the Pods that do not finish by themselves."""
-        if keys := {pod.key for pod in self._pods_with(Reason.POD_PROTECTED)}:
+        protected = {pod.key for pod in self._pods_with(Reason.POD_PROTECTED)}
+        if keys := protected.difference(self._released_pods()):
             pods = {
                 node: tuple(
                     replace(p, do_not_disrupt=None) if p.key in keys else p for p in on_node
@@ -180,6 +182,13 @@ class _Editor:
             hazards = self._hazards(self.fleet, claim)
             keys = {hazard.pod for hazard in hazards if hazard.reason is reason}
             yield from (pod for pod in self.fleet.pods_on(claim.node_name) if pod.key in keys)
+
+    def _released_pods(self) -> Iterator[str]:
+        """Yield the Pods that may keep their do-not-disrupt, because a move evicts them."""
+        for claim in (claim for claim in self._claims if not claim.deleting):
+            policy = self._policy(claim.pool) or DEFAULT_POLICY
+            if policy.move_first and not self.fleet.node_pools[claim.pool].move_problem:
+                yield from released_pods(self.fleet, policy.safety, claim, self._now)
 
     def _hazards(self, fleet: Fleet, claim: Claim) -> list[Hazard]:
         safety = (self._policy(claim.pool) or DEFAULT_POLICY).safety

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
@@ -232,7 +232,8 @@ class _Ends(NamedTuple):
             return Outcome(claim, "drifted", end, stuck, ungoverned or wait, is_forced=is_forced)
         if life.rotation is not None:
             if blocker is None and (life.load.held or life.load.unheeded):
-                blocker = self._drain(claim, life.rotation.start)[1]
+                moved = life.load.protected.released if life.has_new_node_first else ()
+                blocker = self._drain(claim, life.rotation.start, moved)[1]
             is_guess = life.load.awaits_jobs
             is_forced = life.rotation.last_chance
             return Outcome(
@@ -267,10 +268,16 @@ class _Ends(NamedTuple):
             return Outcome(claim, "deleted", None, stuck or Cause(causes.DRAIN_BLOCKED))
         return Outcome(claim, "deleted", end and max(end, self.now), stuck)
 
-    def _drain(self, claim: Claim, start: datetime) -> tuple[datetime | None, Cause | None]:
-        """Return when a drain that begins at ``start`` ends, if ever, and which Pods block it."""
+    def _drain(
+        self, claim: Claim, start: datetime, moved: Container[str] = ()
+    ) -> tuple[datetime | None, Cause | None]:
+        """Return when a drain that begins at ``start`` ends, if ever, and which Pods block it.
+
+        ``moved`` names the Pods that have left the node by then.
+        """
         evictions = Evictions(self.fleet, self.now, self.assumed.job_time)
-        tenants = list(evictions.tenants_of(claim, self.policy.safety))
+        on_node = evictions.tenants_of(claim, self.policy.safety)
+        tenants = [each for each in on_node if each.pod.key not in moved]
         usual = self.assumed.drain_time(self.policy, claim.termination_grace_period)
         end = evictions.drain_end(claim, tenants, start, usual)
         pods = [

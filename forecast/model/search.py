@@ -7,7 +7,7 @@ in the snapshot, or what the forecast predicts.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from typing_extensions import override
@@ -193,7 +193,10 @@ class _Candidate(Candidate):
 
     @override
     def hazards(self) -> list[Hazard]:
-        return self.predictor.at(self.life, self.situation.now)
+        life = self.life
+        if self.mode is not Mode.SURGE and life.load.protected.hazards:
+            life = replace(life, load=life.load.without_move())
+        return self.predictor.at(life, self.situation.now)
 
     @override
     def moved_pods_blocker(self) -> StartBlocker | None:

@@ -108,6 +108,20 @@ class ExpectedHazard:
 
 
 @dataclass(frozen=True, slots=True)
+class ProtectedPods:
+    """The Pods of a node whose ``do-not-disrupt`` a move may ignore, by ``namespace/name``."""
+
+    released: frozenset[str] = frozenset()
+    """The Pods that a move evicts, because they have ``move-in-window``."""
+    releasable: frozenset[str] = frozenset()
+    """The Pods that a move would evict if they had ``move-in-window``."""
+    held: Mapping[str, str] = field(default_factory=dict)
+    """What the released Pods add to :attr:`NodeLoad.held` if the node is drained without a move."""
+    hazards: tuple[ExpectedHazard, ...] = ()
+    """What they add to :attr:`NodeLoad.hazards` in that case."""
+
+
+@dataclass(frozen=True, slots=True)
 class NodeLoad:
     """The facts about a node's Pods that affect its rotation, such as which Pods cannot be evicted."""
 
@@ -138,6 +152,17 @@ class NodeLoad:
     """From when another NodePool can provide the successor, or None if none can."""
     pools_elsewhere: frozenset[str] = frozenset()
     """The names of those NodePools."""
+    protected: ProtectedPods = field(default_factory=ProtectedPods)
+
+    def without_move(self) -> NodeLoad:
+        """Return the load for a forceful fallback, which leaves the released Pods to Karpenter's drain."""
+        if not self.protected.released:
+            return self
+        return replace(
+            self,
+            held={**self.held, **self.protected.held},
+            hazards=self.hazards + self.protected.hazards,
+        )
 
     @property
     def blocking_limits(self) -> tuple[str, ...]:

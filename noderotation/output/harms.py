@@ -10,6 +10,7 @@ from forecast.check_report import Row
 from forecast.model import causes, pod_risks
 from forecast.model.drain_effects import kills_job
 from forecast.model.draining import UNBLOCK_ADVICE
+from forecast.model.move_in_window import with_advice_on_annotation
 from forecast.model.moves import Outage, PodMove
 from forecast.model.obstacles import DRAIN_FORCED, SINGLE_REPLICA, drain_hint
 from forecast.report import Report
@@ -166,8 +167,9 @@ def _unblock_advice(move: PodMove) -> str:
     # An eviction would take the workload down for good.
     if replica.stranded:
         return pod_risks.EXPLANATIONS[Reason.NO_SUCCESSOR_POSSIBLE][1]
-    if replica.pod.do_not_disrupt:
-        return "Remove the do-not-disrupt annotation from the Pod."
+    if replica.pod.do_not_disrupt and not replica.is_kept_from_moving_by_pdb:
+        advice = "Remove the do-not-disrupt annotation from the Pod."
+        return with_advice_on_annotation(advice, move.drain.life.load, (replica.pod.key,))
     if len(replica.budgets) > 1:
         return "Change the PDBs' selectors so that only one matches the Pod."
     if replica.exhausted_budget:
@@ -213,7 +215,7 @@ def _pod_warnings(report: Report, pods: Collection[str] | None = None) -> Iterat
 
 
 def _risk_advice(report: Report, risk: pod_risks.PodRisk) -> str:
-    advice = pod_risks.EXPLANATIONS[risk.code][1]
+    advice = risk.advice
     pool = report.fleet.node_pools.get(risk.claim.pool)
     return advice if pool is None else with_template_warning(advice, pool)
 
@@ -251,10 +253,10 @@ def _outage_harms(report: Report, outages: Sequence[Outage]) -> Iterator[Harm]:
     """Yield one entry for each cause of the outages. The cause of the most workloads comes first."""
     if not outages:
         return
-    codes = {r.pod.key: r.code for r in reversed(report.risks) if r.code in _OUTAGE_CAUSES}
+    risks = {r.pod.key: r for r in reversed(report.risks) if r.code in _OUTAGE_CAUSES}
     by_cause = defaultdict(list)
     for first in {each.workload: each for each in reversed(outages)}.values():
-        by_cause[_outage_cause(report, first, codes)].append(first)
+        by_cause[_outage_cause(report, first, risks)].append(first)
     for (code, advice), firsts in sorted(by_cause.items(), key=lambda item: -len(item[1])):
         first = min(firsts, key=lambda outage: (outage.start, outage.workload.identity))
         message = _describe_outage(report, first) + _more(len(firsts), "workload")
@@ -262,13 +264,18 @@ def _outage_harms(report: Report, outages: Sequence[Outage]) -> Iterator[Harm]:
         yield _harm(code, message, with_template_warning(advice, pool))
 
 
-def _outage_cause(report: Report, outage: Outage, codes: Mapping[str, str]) -> tuple[str, str]:
-    """Return the code and the advice for an outage. ``codes`` has the most serious risk of each Pod."""
+def _outage_cause(
+    report: Report, outage: Outage, risks: Mapping[str, pod_risks.PodRisk]
+) -> tuple[str, str]:
+    """Return the code and the advice for an outage. ``risks`` has the most serious risk of each Pod."""
     pods = [each.pod for each in report.comparison.replicas[outage.workload]]
     is_single = outage.replicas == 1
-    known = (codes[pod.key] for pod in pods if pod.key in codes)
-    code = next(known, SINGLE_REPLICA if is_single else pod_risks.ALL_REPLICAS_DOWN)
+    code = SINGLE_REPLICA if is_single else pod_risks.ALL_REPLICAS_DOWN
     advice = pod_risks.EXPLANATIONS[code][1]
+    known = next((risks[pod.key] for pod in pods if pod.key in risks), None)
+    if known is not None:
+        code = known.code
+        advice = known.advice
     if code in {SINGLE_REPLICA, pod_risks.REPLICAS_ON_ONE_NODE}:
         best = report.fleet.possible_protection(pods[0], is_single=is_single)
         advice = f"{advice.removesuffix('.')}{drain_hint(report.fleet, best, is_single=is_single)}."

@@ -7,7 +7,7 @@ from datetime import UTC, tzinfo
 from itertools import groupby
 
 from forecast.check_report import Row
-from forecast.model.pod_risks import EXPLANATIONS, PodRisk
+from forecast.model.pod_risks import EXPLANATIONS, PodRisk, advice_for_all
 from forecast.report import Report
 from forecast.wording import counted, local
 from hooks.rotation.model.codes import Finding
@@ -28,14 +28,14 @@ def _by_code(report: Report) -> Iterator[tuple[str, list[PodRisk]]]:
 def risk_blocks(report: Report) -> Iterator[list[str]]:
     """Yield the lines of one warning for each kind of harm."""
     for code, risks in _by_code(report):
-        meaning, advice = EXPLANATIONS[code]
+        meaning = EXPLANATIONS[code][0]
         lines = [f"Warning for {counted(len(risks), 'Pod')} ({code}): {meaning.sentence}"]
         lines += [
             f"  {words.claim_and_node(risk.claim.name, risk.claim.node_name)}:"
             f" {describe_risk(risk, report.zone_of(risk.claim.pool))}"
             for risk in risks
         ]
-        yield [*lines, f"  What to do: {advice}"]
+        yield [*lines, f"  What to do: {advice_for_all(risks)}"]
 
 
 def risk_summaries(report: Report) -> Iterator[str]:
@@ -48,9 +48,9 @@ def risk_summaries(report: Report) -> Iterator[str]:
 def risk_findings(report: Report) -> Iterator[dict[str, object]]:
     """Yield an entry of the JSON member ``findings`` for each Pod and kind of harm."""
     for risk in report.risks:
-        meaning, advice = EXPLANATIONS[risk.code]
+        meaning = EXPLANATIONS[risk.code][0]
         policy = report.policy_of(risk.claim.pool)
-        message = f"{meaning.sentence} {describe_risk(risk, UTC)} {advice}"
+        message = f"{meaning.sentence} {describe_risk(risk, UTC)} {risk.advice}"
         claim, finding = risk.claim, Finding("warning", risk.code, message)
         row = Row(finding, None if policy is None else policy.name, claim.pool)
         yield finding_fields(row, nodeClaim=claim.name, node=claim.node_name, pod=risk.pod.key)

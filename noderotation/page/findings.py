@@ -172,12 +172,12 @@ class _Groups:
             self._add(pod_risks.ALL_REPLICAS_DOWN, meaning, advice, each)
 
     def add_risk(self, risk: pod_risks.PodRisk, report: Report) -> None:
-        meaning, advice = pod_risks.EXPLANATIONS[risk.code]
+        meaning = pod_risks.EXPLANATIONS[risk.code][0]
         pool, node = risk.claim.pool, words.claim_and_node(risk.claim.name, risk.claim.node_name)
         at = f" {local(risk.at, report.zone_of(pool))}" if risk.at else ""
         detail = f"The Pod {risk.detail}{at}. It runs on {node}."
         pod = Affected("Pod", risk.pod.key, pool, WARNING, detail, _effect(risk.code, meaning))
-        self._add(risk.code, meaning, advice, pod)
+        self._add(risk.code, meaning, risk.advice, pod)
 
     def _add(self, code: str, meaning: Meaning, advice: str, affected: Affected) -> None:
         group = self.of(code, meaning)

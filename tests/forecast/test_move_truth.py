@@ -228,3 +228,19 @@ def test_status_resume_and_abort_work_on_a_running_cluster() -> None:
         assert status()["phase"] == "Idle"
         assert not world.is_deleting(old)
         assert not world.node_of(old)["spec"].get("unschedulable")
+
+
+def test_pods_that_only_a_move_may_evict_move_as_forecast() -> None:
+    with DirectStage("w") as stage:
+        world = a_pool(stage, "100m", web=(2, "40s"))
+        protected = lodgers("w0", "db", "100m", 1)
+        annotations = {names.DO_NOT_DISRUPT: "true", names.MOVE_IN_WINDOW: "true"}
+        protected["spec"]["template"]["metadata"]["annotations"] = ready_after("40s") | annotations
+        stage.api.apply_objects(protected)
+        stage.pause(600)
+        rotate_all(stage, world)
+        made = compare(stage, [world], replace(ASSUMED, span=12 * MINUTE))
+        assert_deletes_agree(stage, made)
+    (rotation,) = (life.rotation for life in made.lives if life.rotation)
+    assert rotation.move is not None
+    assert len(rotation.move.pods) == 3

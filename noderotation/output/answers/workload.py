@@ -9,7 +9,7 @@ from forecast import drift_outlook
 from forecast.model.comparison import Side, downtime_of
 from forecast.model.draining import describe_drains
 from forecast.model.moves import PodMove, most_pods_away
-from forecast.model.pod_risks import EXPLANATIONS, JOB_INTERRUPTED, is_let_finish
+from forecast.model.pod_risks import JOB_INTERRUPTED, is_let_finish
 from forecast.model.replicas import Replica
 from forecast.report import Report
 from forecast.selection import Selection, pods_of
@@ -72,8 +72,8 @@ def one_workload(
     yield parts.late_nodes(report)._replace(wanted=1)
     yield from parts.remarks(report, complete=complete, pods={each.pod.key for each in replicas})
     if not workload.finite:
-        codes = dict.fromkeys(risk.code for risk in report.risks if not complete)
-        yield Items("suggestion", [f"What to do: {EXPLANATIONS[code][1]}" for code in codes])
+        advice = dict.fromkeys(risk.advice for risk in report.risks if not complete)
+        yield Items("suggestion", [f"What to do: {each}" for each in advice])
         future = any(move.drain.life.generation for move in comparison.expected.moves[workload])
         yield (
             f"A new Pod is assumed to be Ready {roughly(replicas[0].start_time)} after it has a node."
