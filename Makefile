@@ -13,7 +13,7 @@ SOURCES := $(shell find hooks forecast noderotation simulator -not -name '__pyca
 # them is slow.
 WALKS := %/test_transitions.py %/test_promises.py %/test_crash_points.py %/drain/test_priorities.py
 CALLS := tests/test_fixtures.py::test_a_call
-OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/rotation tests/sync -name 'test_*.py')))
+OF_ROTATION := $(sort $(filter-out $(WALKS),$(shell find tests/budgets tests/rotation tests/sync -name 'test_*.py')))
 OF_DRAIN := $(sort $(filter-out $(WALKS),$(shell find tests/drain -name 'test_*.py')))
 
 # The tests must import the installed wheel, so neither the current directory nor the caller's PYTHONPATH may

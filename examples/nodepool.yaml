@@ -9,17 +9,7 @@ metadata:
 spec:
   disruption:
     consolidateAfter: 0s
-    budgets:
-      - nodes: "10%"
-      # Leaves Drifted nodes to noderotation.
-      - nodes: "0"
-        reasons: [Drifted]
-      # Pauses consolidation during the policy's windows, and until a late rotation has ended. The schedule
-      # is in UTC. If you change the windows, `noderotation check -f examples` prints the new budget.
-      - nodes: "0"
-        reasons: [Underutilized]
-        schedule: "0 17 * * tue,fri,sun"
-        duration: 5h20m
+    # This manifest lists no budgets, so that noderotation can keep them.
   template:
     spec:
       expireAfter: 1014h

@@ -1,6 +1,6 @@
 # The recommended policy. It rotates the nodes of the NodePools labelled workload=api on three nights a week.
 # It needs the settings in nodepool.yaml, and an install with the Helm value recommended=true, which allows
-# MoveFirst and adds the graceful drain.
+# MoveFirst and manageBudgets, and adds the graceful drain.
 apiVersion: noderotation.io/v1alpha1
 kind: RotationPolicy
 metadata:
@@ -24,6 +24,8 @@ spec:
   rotateAhead: true
   # New machine images arrive in the windows too.
   rotateDrifted: true
+  # noderotation blocks Karpenter's own drift, and pauses its consolidation around the windows.
+  manageBudgets: true
   drift:
     # A new image runs on a tenth of the nodes first. Omit this if your windows are more than three days apart.
     soak: 20h

@@ -221,14 +221,11 @@ def advice(outlooks: Sequence[DriftOutlook]) -> str:
         steps.append(f"set rotateDrifted: true in {named('RotationPolicy', policies)}")
     # If the policy has rotateDrifted already, the report that the NodePool is not protected has the advice.
     if steps and (free := [each for each in pools if not each.is_held]):
-        listed = [each.pool.name for each in free if each.pool.disruption.listed_by]
-        if len(listed) < len(free):
-            steps.append("set manageBudgets: true too, which stops Karpenter from acting first")
-        if listed:
-            steps.append(
-                f"stop Karpenter from acting first: add the disruption budget {_BUDGET}"
-                f" to {named('NodePool', listed)}"
-            )
+        are_listed = all(each.pool.disruption.listed_by for each in free)
+        steps.append(
+            f"stop Karpenter from acting first: {'' if are_listed else 'set manageBudgets: true, or '}add"
+            f" the disruption budget {_BUDGET} to {named('NodePool', [e.pool.name for e in free])}"
+        )
     return (
         f"To replace Drifted nodes in maintenance windows, {'. Then '.join(steps)}."
         if steps

@@ -7,27 +7,37 @@ from datetime import datetime
 
 from hooks.rotation.disruption.budgets import blocks_drift
 from hooks.rotation.disruption.managed import Policies, obstacle_to_writing
-from hooks.rotation.disruption.protection import will_block_drift
+from hooks.rotation.disruption.protection import block_end, will_block_drift
+from hooks.rotation.model.disruption import BudgetPurpose
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.policy.governance import resolve_governance
 
 
 def with_expected_budgets(
-    pool: Pool, policies: Policies, now: datetime, *, is_proposal: bool
+    pool: Pool, policies: Policies, now: datetime, *, read_at: datetime | None, is_proposal: bool
 ) -> Pool:
     """Return the NodePool as the hook server will keep it. A renewed drift block counts as permanent.
 
-    Objects from a cluster show what the hook server has really done, so they stay as they are, unless
-    ``is_proposal`` says that the NodePools or the policies have been changed for the forecast.
+    Objects from a cluster show what the hook server had done by ``read_at``, which is None if that time is
+    unknown. ``is_proposal`` is whether the NodePools or the policies have been changed for the forecast.
     """
     policy = resolve_governance(policies, pool.labels).policy
     is_handwritten = not pool.uid or (policy is not None and not policy.uid)
-    if not (is_proposal or is_handwritten):
+    if not (is_proposal or is_handwritten or _needs_renewal_since(pool, read_at, now)):
         return pool
     disruption = pool.disruption
-    if policy is not None and obstacle_to_writing(pool, policy, now) is None:
-        disruption = replace(disruption, is_expected=True)
-    elif disruption.managed is not None and (policy is None or not policy.manage_budgets):
-        disruption = replace(disruption, budgets=disruption.of_user, managed=None)
+    is_kept = policy is not None and obstacle_to_writing(pool, policy, now) is None
+    if is_kept or policy is None or not policy.manage_budgets:
+        # The hook server writes its entries afresh, or removes them.
+        disruption = replace(
+            disruption, budgets=disruption.of_user, managed=None, is_expected=is_kept
+        )
     is_held = any(map(blocks_drift, disruption.budgets)) or will_block_drift(pool, policy, now)
     return replace(pool, disruption=disruption, drift_is_held=is_held)
+
+
+def _needs_renewal_since(pool: Pool, read_at: datetime | None, now: datetime) -> bool:
+    """Return whether the drift block has run out only because the NodePool was read long before ``now``."""
+    if pool.disruption.own_for(BudgetPurpose.DRIFT) is None or block_end(pool, now) is not None:
+        return False
+    return read_at is None or block_end(pool, read_at) is not None

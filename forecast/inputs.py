@@ -24,7 +24,9 @@ class Note:
     text: str
     pool: str | None = None
     """The NodePool, if the note is about exactly one."""
-    topic: Literal["ignored objects", "no policy", "overlay", "wrong kind"] | None = None
+    topic: (
+        Literal["ignored objects", "no policy", "not running", "overlay", "wrong kind"] | None
+    ) = None
 
     @override
     def __str__(self) -> str:
@@ -75,10 +77,14 @@ class Inputs:
         claims = (as_drifted(c, now) if c.name in names else c for c in self.claims)
         return replace(self, claims=tuple(claims))
 
-    def with_expected_budgets(self, now: datetime, *, is_proposal: bool) -> Inputs:
+    def with_expected_budgets(
+        self, now: datetime, *, read_at: datetime | None, is_proposal: bool
+    ) -> Inputs:
         """Return the objects after the hook server has seen those that are not in the cluster yet."""
         pools = (
-            with_expected_budgets(pool, self.policies, now, is_proposal=is_proposal)
+            with_expected_budgets(
+                pool, self.policies, now, read_at=read_at, is_proposal=is_proposal
+            )
             for pool in self.pools
         )
         return replace(self, pools=tuple(pools))

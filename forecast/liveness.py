@@ -25,7 +25,6 @@ class Heartbeat:
 
     since: datetime
     """The time of the last NodePool sync, or of the first policy's creation if nothing was ever synced."""
-    has_synced: bool
     dumped_at: datetime | None
     """The newest time in the file that has the policies, or None if they were read from the cluster."""
 
@@ -34,29 +33,25 @@ class Heartbeat:
 class Standstill:
     """A time in which no NodePool has been synced."""
 
-    heartbeat: Heartbeat
+    since: datetime
     length: timedelta
 
     @property
     def message(self) -> str:
         """The sentences with which ``status`` begins."""
-        beat = self.heartbeat
-        since = f"{local(beat.since, UTC)} ({roughly(self.length)} ago)"
-        what = f"it has synced no NodePool since {since}"
-        if not beat.has_synced:
-            what = f"it has not synced the RotationPolicy that was created on {since}"
         return (
-            f"noderotation is not running: {what}. No rotation continues, and no Pod goes back. The times"
-            " below assume that it runs again."
+            f"noderotation is not running: it has synced no NodePool since {local(self.since, UTC)}"
+            f" ({roughly(self.length)} ago). No rotation continues, and no Pod goes back. Any forecast"
+            " assumes that it runs again."
         )
 
 
 def standstill_of(heartbeat: Heartbeat | None, clock: datetime) -> Standstill | None:
     """Return since when noderotation has stood still, or None if it runs or the input cannot show it.
 
-    ``clock`` is the real time. It says nothing about a dump, which may have been taken long ago.
+    ``clock`` is the time at which the cluster was read. A dump has only its own times.
     """
     if heartbeat is None:
         return None
     length = (heartbeat.dumped_at or clock) - heartbeat.since
-    return Standstill(heartbeat, length) if length > _PATIENCE else None
+    return Standstill(heartbeat.since, length) if length > _PATIENCE else None

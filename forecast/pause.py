@@ -36,6 +36,8 @@ class PauseEffects:
     """The nodes that expire after the freeze and because of it, or None if that is not known."""
     has_policy: bool = True
     """False if it is known that no RotationPolicy selects any of the NodePools."""
+    is_running: bool = True
+    """False if it is known that noderotation has stopped, and so cannot pause consolidation."""
 
 
 def open_disruptions(pool: Pool, policy: Policy | None, now: datetime) -> Iterator[str]:

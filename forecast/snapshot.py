@@ -57,9 +57,11 @@ class Snapshot:
             inputs=self.inputs.with_drift(names, now),
         )
 
-    def with_expected_budgets(self, now: datetime, *, is_proposal: bool) -> Snapshot:
+    def with_expected_budgets(
+        self, now: datetime, *, read_at: datetime | None, is_proposal: bool
+    ) -> Snapshot:
         """Return the cluster after the hook server has seen the objects that are not in it yet."""
-        inputs = self.inputs.with_expected_budgets(now, is_proposal=is_proposal)
+        inputs = self.inputs.with_expected_budgets(now, read_at=read_at, is_proposal=is_proposal)
         fleet = replace(self.fleet, node_pools={pool.name: pool for pool in inputs.pools})
         return replace(self, fleet=fleet, inputs=inputs)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import pairwise
 from typing import Final
 
 from forecast.recommended import RECOMMENDED_POLICY
@@ -19,7 +20,7 @@ from hooks.rotation.disruption.budgets import (
     without_drift_block,
 )
 from hooks.rotation.disruption.consolidation_pause import consolidation_pause, time_after_window
-from hooks.rotation.model.disruption import DEFAULT_BUDGETS, Disruption
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS, OWN_SPELLING, Disruption
 from hooks.rotation.model.durations import ZERO
 from hooks.rotation.model.nodepool import Pool
 from hooks.rotation.model.parsed import ParsedDuration
@@ -30,15 +31,28 @@ DRIFT_BLOCKS: Final = (DRIFT_BUDGET, DRIFT_BUDGET | {"nodes": "0%"})
 _QUARTER_HOUR: Final = timedelta(minutes=15)
 
 
-def static_pauses(pool: Pool, policies: Iterable[Policy], now: datetime) -> list[object]:
-    """Return the user's budgets that pause consolidation for the windows of these or of earlier policies."""
-    grace = pool.termination_grace_period
-    known: list[object] = []
+def static_pauses(pool: Pool, policy: Policy | None, now: datetime) -> list[object]:
+    """Return the user's budgets that pause consolidation for the NodePool's present policy.
+
+    After a change of the windows, the old pause is known only by its place: directly behind the drift block.
+    """
+    if policy is None:
+        return []
+    budgets = pool.disruption.of_user
+    advised = _advised_pauses(pool, [policy], now)
+    if current := [each for each in budgets if each in advised]:
+        return current
+    following = (after for before, after in pairwise(budgets) if before in DRIFT_BLOCKS)
+    return [each for each in following if _is_usual_pause(each, pool.termination_grace_period)]
+
+
+def _advised_pauses(pool: Pool, policies: Iterable[Policy], now: datetime) -> list[object]:
+    advised: list[object] = []
     for policy in policies:
-        pause = consolidation_pause(policy, grace, Disruption(), now)
+        pause = consolidation_pause(policy, pool.termination_grace_period, Disruption(), now)
         if pause is not None and ALWAYS not in pause.missing:
-            known += pause.budgets
-    return [e for e in pool.disruption.of_user if e in known or _is_usual_pause(e, grace)]
+            advised += pause.budgets
+    return advised
 
 
 def without(budgets: Iterable[object], removed: Iterable[object]) -> list[object]:
@@ -65,6 +79,12 @@ class Unblocking:
         """The remaining budgets that are written like a recommended pause of consolidation."""
         return [each for each in self.budgets if _pause_length(each)]
 
+    @property
+    def unrecorded(self) -> list[object]:
+        """The remaining budgets that are spelled like the hook server's, whose record may have been lost."""
+        zeros = (e for e in self.budgets if isinstance(e, dict) and e.get("nodes") == "0")
+        return [each for each in zeros if str(each.get("duration")).endswith(OWN_SPELLING)]
+
 
 def unblocking_of(pool: Pool, policies: Iterable[Policy], now: datetime) -> Unblocking:
     """Return what remains of a NodePool's budgets when noderotation is uninstalled."""
@@ -72,7 +92,8 @@ def unblocking_of(pool: Pool, policies: Iterable[Policy], now: datetime) -> Unbl
     unwanted = [
         *(each.manifest for each in pool.disruption.own),
         *DRIFT_BLOCKS,
-        *static_pauses(pool, policies, now),
+        *_advised_pauses(pool, policies, now),
+        *(each for each in budgets if _is_usual_pause(each, pool.termination_grace_period)),
     ]
     removed = [each for each in budgets if each in unwanted]
     return Unblocking(without(budgets, removed), removed)

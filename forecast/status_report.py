@@ -10,7 +10,7 @@ from forecast.drift_outlook import DriftOutlook
 from forecast.inputs import Note
 from forecast.liveness import RESTART, Standstill
 from forecast.model.pool_status import PoolStatusReport
-from hooks.rotation.disruption.protection import Gap, protection_gap
+from hooks.rotation.disruption.protection import Gap
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,14 +20,10 @@ class StatusReport:
     now: datetime
     pools: Sequence[PoolStatusReport]
     drift: Sequence[DriftOutlook]
+    gaps: Mapping[str, Gap]
+    """Why NodePools are not protected, by name."""
     notes: Sequence[Note]
     standstill: Standstill | None = None
-
-    @property
-    def gaps(self) -> Mapping[str, Gap]:
-        """Why NodePools are not protected, by name."""
-        found = ((e.pool.name, protection_gap(e.pool, e.policy, self.now)) for e in self.drift)
-        return {name: gap for name, gap in found if gap is not None}
 
     def during(self, standstill: Standstill | None) -> StatusReport:
         """Return the report with the only next step that helps while noderotation is not running."""

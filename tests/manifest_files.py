@@ -41,6 +41,7 @@ def identity(thing: dict[str, Any]) -> Identity:
 ALL = list(objects_of(MANIFESTS))
 DRAIN = list(objects_of(MANIFESTS / "drain"))
 MOVE_FIRST = list(objects_of(OVERLAYS / "move-first"))
+MANAGE_BUDGETS = list(objects_of(OVERLAYS / "manage-budgets"))
 BY_IDENTITY = {identity(thing): thing for thing in (*ALL, *DRAIN)}
 
 

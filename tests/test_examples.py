@@ -11,7 +11,6 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from noderotation.commands.main import group
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
 
@@ -50,7 +49,7 @@ def test_the_policy_and_its_nodepool_have_the_recommended_settings(
     policy = spec_of("RotationPolicy", folder)
     pool = spec_of("NodePool", folder)
     assert settings_of(policy) == RECOMMENDED_SPEC
-    assert DRIFT_BUDGET in pool["disruption"]["budgets"]
+    assert "budgets" not in pool.get("disruption", {})
     assert (
         hours(pool["template"]["spec"]["expireAfter"]) - hours(policy["maxAge"]) == weeks * 7 * 24
     )

@@ -12,6 +12,7 @@ from hooks import names
 from tests.manifest_files import (
     ALL,
     HOOKS,
+    MANAGE_BUDGETS,
     MANIFESTS,
     MOVE_FIRST,
     ROOT,
@@ -156,6 +157,14 @@ def test_the_overlay_for_move_first_only_lets_the_hook_server_evict_pods() -> No
     assert binding["subjects"] == [{"kind": "ServiceAccount", "name": HOOKS, "namespace": SYSTEM}]
 
 
+def test_the_overlay_for_budgets_only_lets_the_hook_server_patch_nodepools() -> None:
+    role, binding = MANAGE_BUDGETS
+    name = role["metadata"]["name"]
+    assert rights([role]) == {("cluster", name, "karpenter.sh", "nodepools"): ["patch"]}
+    assert (binding["kind"], binding["roleRef"]["name"]) == ("ClusterRoleBinding", name)
+    assert binding["subjects"] == [{"kind": "ServiceAccount", "name": HOOKS, "namespace": SYSTEM}]
+
+
 @pytest.mark.parametrize(
     ("controller", "hook", "route"),
     [
@@ -249,7 +258,7 @@ def test_every_custom_resource_definition_is_brought_along() -> None:
 def test_no_kustomization_sets_a_namespace_for_all() -> None:
     # It would move the Events role out of `default`, where alone the API server takes these Events.
     folders = [path.parent for path in MANIFESTS.rglob("kustomization.yaml")]
-    assert len(folders) == 15
+    assert len(folders) == 16
     assert not [folder for folder in folders if "namespace" in kustomization(folder)]
 
 

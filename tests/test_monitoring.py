@@ -136,6 +136,7 @@ def test_how_grave_each_alert_is() -> None:
         "NodeRotationWorkloadFailed": {"severity": "warning"},
         "NodeRotationLongHold": {"severity": "warning"},
         "NodeRotationMoveNotPermitted": {"severity": "warning"},
+        "NodeRotationNotProtected": {"severity": "warning"},
         "NodeRotationNotificationFailed": {"severity": "warning"},
         "NodeRotationDriftLoop": {"severity": "warning"},
         "NodeRotationLastChance": {"severity": "warning"},

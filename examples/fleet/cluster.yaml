@@ -8,11 +8,6 @@ items:
     kind: NodePool
     metadata: {name: shop}
     spec:
-      disruption:
-        budgets:
-          - {nodes: 10%}
-          - {nodes: "0", reasons: [Drifted]}
-          - {nodes: "0", reasons: [Underutilized], schedule: "0 0 * * mon,tue,wed,thu,fri", duration: 6h20m}
       template:
         spec:
           expireAfter: 678h

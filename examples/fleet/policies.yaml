@@ -18,6 +18,7 @@ spec:
   ageThreshold: calendar
   rotateAhead: true
   rotateDrifted: true
+  manageBudgets: true
   drift: {soak: 20h, deadline: 120h, repairOutsideWindows: true}
   surge:
     matchNodeRequirements:

@@ -9,11 +9,6 @@ items:
     kind: NodePool
     metadata: {name: shop, labels: {workload: shop}}
     spec:
-      disruption:
-        budgets:
-          - {nodes: 10%}
-          - {nodes: "0", reasons: [Drifted]}
-          - {nodes: "0", reasons: [Underutilized], schedule: "0 23 * * *", duration: 7h20m}
       template:
         spec:
           expireAfter: 480h

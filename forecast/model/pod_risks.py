@@ -259,8 +259,8 @@ def _with_advice_on_consolidation(fleet: Fleet, risk: PodRisk, moved: Container[
     # On a Pod that no move evicts, do-not-disrupt would block the rotation.
     if risk.pod.key not in moved:
         return risk
-    disruption = fleet.disruptions.get(risk.claim.pool)
-    if fleet.node_pools[risk.claim.pool].static or (disruption and not disruption.consolidates):
+    pool = fleet.node_pools[risk.claim.pool]
+    if pool.static or not pool.disruption.consolidates:
         return risk
     return risk._replace(further_advice=AGAINST_CONSOLIDATION)
 

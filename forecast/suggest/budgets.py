@@ -60,6 +60,9 @@ def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: date
         return draft
     if not (policy.rotate_drifted or policy.move_first):
         return draft
+    # An existing policy gains nothing from the field if the hook server can write to none of its NodePools.
+    if draft.origin and all(obstacle_to_writing(e.changed, policy, now) for e in draft.members):
+        return draft
     for each in draft.members:
         would_lose_drift = will_block_drift(each.changed, policy, now)
         if each.is_skipped or (would_lose_drift and not each.changed.drift_is_held):
@@ -70,7 +73,8 @@ def with_managed_budgets(draft: Draft, fleet: Fleet, request: Request, now: date
 def budgets_of(needs: Needs, fleet: Fleet, request: Request, now: datetime) -> Budgets:
     """Return the budgets that go with the NodePool's suggested policy."""
     policy = needs.policy
-    if policy is not None and obstacle_to_writing(needs.changed, policy, now) is None:
+    is_writable = policy is not None and obstacle_to_writing(needs.changed, policy, now) is None
+    if policy is not None and is_writable and not needs.pool.disruption.refusal:
         return _managed(needs, policy, request, now)
     disruption = needs.pool.disruption
     if needs.takes_over_drift:
@@ -81,7 +85,7 @@ def budgets_of(needs: Needs, fleet: Fleet, request: Request, now: datetime) -> B
     if consolidation_pause(policy, grace, disruption, now) is None:
         return Budgets(disruption)
     # The new pause takes the place of the one for the earlier windows.
-    outdated = static_pauses(needs.pool, filter(None, [needs.current]), now)
+    outdated = static_pauses(needs.pool, needs.current, now)
     kept = replace(disruption, budgets=tuple(without(disruption.budgets, outdated)))
     pause = consolidation_pause(policy, grace, kept, now)
     if pause is None or not pause.fits:
@@ -98,8 +102,10 @@ def _managed(needs: Needs, policy: Policy, request: Request, now: datetime) -> B
     disruption = replace(pool.disruption, is_expected=True)
     if needs.is_skipped or not is_usable(policy, pool, now):
         return Budgets(disruption, is_managed=True)
-    redundant = static_pauses(pool, filter(None, (needs.current, policy)), now)
-    if will_block_drift(pool, policy, now):
+    redundant = static_pauses(pool, needs.current, now)
+    # A block that no policy has relied on was added for another reason.
+    was_needed = needs.current is not None and needs.current.rotate_drifted
+    if was_needed and will_block_drift(pool, policy, now):
         redundant += (each for each in disruption.of_user if each in DRIFT_BLOCKS)
     notes = (_REDUNDANT,) if redundant and not request.apply else ()
     bare = replace(disruption, budgets=())

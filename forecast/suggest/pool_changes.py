@@ -132,12 +132,8 @@ def _raise_limits(
         return None
     purpose = "Raise the limits, so that they allow a new node"
     patch = {"spec": {"limits": limits}}
-    if needs.takes_over_drift and budgets[needs.pool.name].is_managed:
-        purpose += (
-            ". Wait until `noderotation status` no longer says that a NodePool is not protected"
-        )
-        return PoolChange(purpose, patch, follows_policies=True)
-    return PoolChange(purpose, patch)
+    is_later = needs.takes_over_drift and budgets[needs.pool.name].is_managed
+    return PoolChange(purpose, patch, follows_policies=is_later)
 
 
 def _label(needs: Needs, changed: Fleet) -> PoolChange | None:

@@ -32,10 +32,13 @@ class Step:
     helm_values: Mapping[str, object] = field(default_factory=dict)
 
 
-def steps_of(changes: Sequence[PoolChange], install: Step | None, *, applies: bool) -> list[Step]:
+def steps_of(
+    changes: Sequence[PoolChange], install: Step | None, *, applies: bool, manages: bool = False
+) -> list[Step]:
     """Return the steps for the ordered ``changes``, the Helm values and the policies, where they are needed.
 
     The optional changes drift nodes, so they wait until drift is blocked and a policy rotates those nodes.
+    With ``manages``, it is the hook server that blocks drift, which the user has to verify.
     """
     first = [each for each in changes if each.required and not each.follows_policies]
     steps = _pool_steps(first)
@@ -43,7 +46,10 @@ def steps_of(changes: Sequence[PoolChange], install: Step | None, *, applies: bo
         steps.append(install)
     if applies:
         command = f"kubectl apply -f {POLICY_FILE}"
-        steps.append(Step("applyPolicies", "Apply the policies", (command,)))
+        message = "Apply the policies"
+        if manages:
+            message += '. Stop here if `noderotation status` says "not protected"'
+        steps.append(Step("applyPolicies", message, (command,)))
     return steps + _pool_steps(change for change in changes if change not in first)
 
 

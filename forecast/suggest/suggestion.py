@@ -171,7 +171,10 @@ def suggest(
         drafts,
         changes,
         steps_of(
-            changes, _install_step(cluster, drafts, request, installs=installs), applies=applies
+            changes,
+            _install_step(cluster, drafts, request, installs=installs),
+            applies=applies,
+            manages=any(each.is_managed for each in budgets.values()),
         ),
         find_problems(
             fleet, needs, {name: e.nodes for name, e in after.items()}, tuned.slow_nodes, request

@@ -35,6 +35,7 @@ from hooks.protocol.common_fields import (
 from hooks.protocol.disruption import disruption_from
 from hooks.protocol.karpenter_shapes import (
     ClaimDetails,
+    PoolMeta,
     PoolShape,
     PoolStatus,
     Template,
@@ -81,7 +82,8 @@ _IN: Final = "In"
 _AUTO_MODE_GROUP: Final = "eks.amazonaws.com"
 """The API group of the NodeClasses of EKS Auto Mode."""
 _MANAGED_BY: Final = ("app.kubernetes.io/managed-by", "eks")
-"""The label of the NodePools that EKS Auto Mode creates itself. A user's NodePool can have the same name."""
+"""The label of the NodePools that EKS Auto Mode creates itself."""
+_BUILT_IN_NAMES: Final = frozenset({"general-purpose", "system"})
 _KARPENTER_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType({"expireAfter": "720h"})
 """The defaults that Karpenter's CRD sets in a NodePool's ``spec.template.spec``."""
 _AUTO_MODE_DEFAULTS: Final[Mapping[str, str]] = MappingProxyType(
@@ -303,7 +305,7 @@ def pool_from(shape: PoolShape) -> Pool:
         replicas=spec.get("replicas") or 0,
         weight=spec.get("weight") or 0,
         auto_mode=auto_mode,
-        built_in=auto_mode and _MANAGED_BY in labels.items(),
+        built_in=auto_mode and _is_built_in(meta, template_spec),
         nodes_opt_out=_has_do_not_disrupt(template),
         expire_after=_template_duration("expireAfter", template_spec, defaults),
         termination_grace_period=_template_duration(
@@ -329,6 +331,17 @@ def _invalid_records(annotations: Mapping[str, object]) -> Iterator[tuple[str, s
     for key in sorted(annotations.keys() & _RECORDS.keys()):
         if isinstance(parse_record(_RECORDS[key], str(annotations[key])), Malformed):
             yield key, str(annotations[key])
+
+
+def _is_built_in(meta: PoolMeta, spec: TemplateSpec) -> bool:
+    """Return whether EKS Auto Mode has created one of its NodePools. A user's can have the same name."""
+    if _MANAGED_BY in (meta.get("labels") or {}).items():
+        return True
+    # A file may have lost the label. It then takes both the name and Auto Mode's own node class.
+    if meta.get("managedFields") or names.LAST_APPLIED in (meta.get("every_annotation") or {}):
+        return False
+    node_class = (spec.get("nodeClassRef") or {}).get("name", "default")
+    return meta["name"] in _BUILT_IN_NAMES and node_class == "default"
 
 
 def _is_drift_held(disruption: Disruption) -> bool:

@@ -104,6 +104,7 @@ class NodeClassRef(TypedDict, total=False):
     """A NodePool's ``nodeClassRef``. The API group identifies the provider, such as EKS Auto Mode."""
 
     group: str | None
+    name: object
 
 
 class TemplateSpec(TypedDict, total=False):

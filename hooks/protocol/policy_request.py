@@ -64,9 +64,10 @@ class StatusCondition(TypedDict):
 
 
 class ParentStatus(TypedDict):
-    """The ``status`` of a RotationPolicy, of which only the valid conditions are read."""
+    """The ``status`` of a RotationPolicy, of which only the valid conditions and the heartbeat are read."""
 
     conditions: list[OnErrorOmit[StatusCondition]]
+    lastSyncAt: NotRequired[object]
 
 
 class ParentShape(PolicyShape):
@@ -77,7 +78,6 @@ class ParentShape(PolicyShape):
     """
 
     status: NotRequired[OnErrorOmit[ParentStatus]]
-    raw_status: NotRequired[Annotated[object, Field(alias="status")]]
 
 
 class PolicyRelated(TypedDict):
@@ -136,7 +136,7 @@ def parse_policy_sync(body: bytes) -> PolicyRequest:
             for kind in (HALTED, RETURNED, UNPROTECTED)
             if (condition := _previous_condition(status, kind))
         },
-        last_sync=last_sync_of(shape["parent"].get("raw_status")),
+        last_sync=last_sync_of(status),
     )
 
 

@@ -49,9 +49,10 @@ def effect_lines(proposal: Proposal) -> Iterator[str]:
     if proposal.managed and any(edit.is_policy for edit in proposal.writes):
         yield (
             f"noderotation then keeps disruption budgets in {named_pools(proposal.managed)}. They block"
-            " Karpenter's drift, and pause its consolidation around the windows. If you keep the NodePools"
-            " in files, leave budgets out of them."
+            " Karpenter's drift, and pause its consolidation around the windows."
         )
+        if not any("disruption" in edit.patch.get("spec", {}) for edit in proposal.for_git):
+            yield "If you keep those NodePools in files, leave budgets out of them."
     if any("disruption" in edit.patch.get("spec", {}) for edit in proposal.later):
         yield "The budgets that you added for noderotation are removed once its own are in place."
     if not suggestion.request.may_manage_budgets:

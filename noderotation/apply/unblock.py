@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 from forecast.faulty_drains import faulty_drain_warning
 from forecast.static_budgets import unblocking_of
+from forecast.wording import named_pools
 from hooks import names
 from hooks.cluster.admin import AdminClient
 from hooks.cluster.bulk import Failure
@@ -42,8 +43,15 @@ def find_blocked(cluster: AdminClient) -> Unblocked:
     """Return the NodePools whose drift is blocked, and change nothing."""
     # The sweep has listed the NodePools too, and reports if that fails.
     with suppress(ClusterError):
-        pools = filter(_blocks_drift, cluster.list_nodepools())
-        return Unblocked(blocked=[each["metadata"]["name"] for each in pools])
+        pools = {each["metadata"]["name"]: each for each in cluster.list_nodepools()}
+        result = Unblocked(blocked=[name for name, each in pools.items() if _blocks_drift(each)])
+        paused = (name for name, each in pools.items() if parse_disruption(each).own)
+        if left := [name for name in paused if name not in result.blocked]:
+            result.notes.append(
+                f"The disruption budgets that noderotation added to {named_pools(left)} stay. To remove"
+                " them, add --unblock-drift."
+            )
+        return result
     return Unblocked()
 
 
@@ -80,19 +88,25 @@ def unblock_drift(cluster: AdminClient, *, dry_run: bool) -> Unblocked:
         change = unblocking_of(pool, policies, datetime.now(UTC))
         is_blocked = _blocks_drift(stored)
         if change.removed or pool.disruption.managed is not None:
-            patch: Json = {"spec": {"disruption": {"budgets": change.budgets}}}
+            remaining = {"spec": {"disruption": {"budgets": change.budgets}}}
+            patch: Json = dict(remaining) if change.removed else {}
             if pool.disruption.managed is not None:
                 patch["metadata"] = {"annotations": {names.MANAGED_BUDGETS: None}}
             edit = Edit(names.NODEPOOL_KIND, pool.name, stored, patch)
             if _make(cluster, edit, result, dry_run=dry_run):
-                is_blocked = _blocks_drift(patch)
-            if not drift_budgets_of(parse_disruption(patch)).budgets:
+                is_blocked = _blocks_drift(remaining)
+            if not drift_budgets_of(parse_disruption(remaining)).budgets:
                 result.notes.append(
                     f"No other disruption budget of NodePool {pool.name} applies to drift, so Karpenter can"
                     ' replace all drifted nodes at once. Add {nodes: "10%", reasons: [Drifted]}.'
                 )
         if is_blocked:
             result.blocked.append(pool.name)
+        result.notes += (
+            f"NodePool {pool.name} keeps the disruption budget {yaml_line(each)}, because no annotation"
+            " shows that noderotation added it. Unless it is your own, remove it."
+            for each in change.unrecorded
+        )
         for budgets, effect in (
             (change.other_blocks, "blocks drift"),
             (change.other_pauses, "pauses consolidation"),

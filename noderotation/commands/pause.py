@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 
 import click
 
+from forecast.liveness import standstill_of
 from forecast.pause import PauseEffects, expiring_later, open_disruptions, pause_effects
 from hooks import names
 from hooks.cluster.admin import AdminClient
@@ -150,13 +151,15 @@ def _forecast(
     try:
         claims = (parse_named(parse_nodeclaim, "NodeClaim", c) for c in cluster.list_nodeclaims())
         effects = pause_effects(frozen, claims, now)
-        fleet = read_all_pools(Listing(cluster.connection, notes, REQUIRED_KINDS)).fleet
+        snapshot = read_all_pools(Listing(cluster.connection, notes, REQUIRED_KINDS))
+        fleet = snapshot.fleet
+        is_running = standstill_of(snapshot.heartbeat, now) is None
         has_policy = any(
             resolve_governance(fleet.policies, p.labels).kind is not GovernanceKind.NONE
             for p in frozen.values()
         )
         later = expiring_later(fleet, frozen, now)
-        return replace(effects, expiring_later=later, has_policy=has_policy)
+        return replace(effects, expiring_later=later, has_policy=has_policy, is_running=is_running)
     except Exception as error:  # noqa: BLE001 - the pause is set, so the command must not look failed
         when = "during" if effects is None else "after"
         notes.append(f"Cannot tell which nodes will expire {when} the pause: {error}")

@@ -28,6 +28,7 @@ from forecast.model.simulated_node import Assumptions, SimulatedNode
 from forecast.model.simulation import simulate_until
 from forecast.status_report import StatusReport
 from hooks.rotation.checks.drain_blockers import join_first
+from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.durations import format_timestamp
 from hooks.rotation.model.nodepool import Pool
 from noderotation.console import to_json
@@ -37,7 +38,6 @@ from noderotation.flags.shared import output_flag
 from noderotation.inputs.cluster_reading import OnDemandReader, open_listing
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
-from noderotation.inputs.times import parse_at_flag
 from noderotation.output.json_output import status_json
 from noderotation.output.layout import printable
 from noderotation.output.status import status_text
@@ -112,19 +112,20 @@ def _watch(source: Source, assumed: Assumptions, pool: str | None, output: str) 
 def _render_status(
     source: Source, assumed: Assumptions, pool_name: str | None, output: str, *, watching: bool
 ) -> str:
+    clock = source.reading_time()
     if pool_name is None or source.files:
-        # The heartbeat is compared with the time at which it was read, however long the forecast takes.
-        clock = parse_at_flag(None)
         loaded, now = read_snapshot(source)
         fleet = loaded.fleet
         shown = fleet.pools() if pool_name is None else (_find_pool(fleet, pool_name),)
         pools = _statuses(fleet, shown, now, assumed)
         drift = _drift_outlooks(fleet, shown, now, assumed)
-        report = StatusReport(now, pools, drift, loaded.inputs.notes)
+        gaps = protection_gaps(shown, fleet.policies, now)
+        notes = [note for note in loaded.inputs.notes if note.topic != "not running"]
+        report = StatusReport(now, pools, drift, gaps, notes)
         report = report.during(standstill_of(loaded.heartbeat, clock))
     else:
         now = source.start()
-        report = _read_one_status(source, pool_name, now, assumed)
+        report = _read_one_status(source, pool_name, now, assumed, clock)
     if output == "json":
         return to_json(status_json(report), indent=None if watching else 2)
     text = status_text(report)
@@ -132,14 +133,15 @@ def _render_status(
 
 
 def _read_one_status(
-    source: Source, name: str, now: datetime, assumed: Assumptions
+    source: Source, name: str, now: datetime, assumed: Assumptions, clock: datetime
 ) -> StatusReport:
     """Return the status of one NodePool, and read only what it depends on."""
     notes: list[str] = []
     with open_listing(source, notes) as listing:
         reader = OnDemandReader(listing)
-        pool = _find_pool(reader.snapshot.fleet, name)
-        standstill = standstill_of(reader.snapshot.heartbeat, parse_at_flag(None))
+        expected = reader.snapshot.with_expected_budgets(now, read_at=clock, is_proposal=False)
+        pool = _find_pool(expected.fleet, name)
+        standstill = standstill_of(reader.snapshot.heartbeat, clock)
 
         def status_among(simulated: Container[str]) -> list[PoolStatusReport]:
             return reader.answer(
@@ -153,7 +155,8 @@ def _read_one_status(
             pools = status_among(linked) if linked != {name} else pools
         drift = reader.answer(lambda fleet: _drift_outlooks(fleet, (pool,), now, assumed))
     every_note = (*map(Note, notes), *reader.snapshot.inputs.notes)
-    return StatusReport(now, pools, drift, every_note).during(standstill)
+    gaps = protection_gaps((pool,), reader.snapshot.fleet.policies, now)
+    return StatusReport(now, pools, drift, gaps, every_note).during(standstill)
 
 
 def _drift_outlooks(

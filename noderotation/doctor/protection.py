@@ -12,7 +12,7 @@ from hooks.cluster.parsing import parse_named
 from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.disruption.managed import Obstacle
-from hooks.rotation.disruption.protection import Gap, protection_gap
+from hooks.rotation.disruption.protection import Gap, protection_gaps
 from hooks.rotation.policy.governance import resolve_governance
 from noderotation.doctor.installation import Installation
 from noderotation.doctor.results import Outcome, Result, failed, passed, run, warning
@@ -40,15 +40,13 @@ def _find_gaps(
     installation: Installation, wanted: Sequence[str], gaps: dict[str, Gap]
 ) -> Outcome | None:
     policies = tuple(map(parse_policy, installation.policies))
+    every = (parse_named(parse_nodepool, "NodePool", each) for each in installation.nodepools)
+    pools = [pool for pool in every if not wanted or pool.name in wanted]
+    gaps |= protection_gaps(pools, policies, datetime.now(UTC))
     protected = []
-    for stored in installation.nodepools:
-        pool = parse_named(parse_nodepool, "NodePool", stored)
+    for pool in (pool for pool in pools if pool.name not in gaps):
         policy = resolve_governance(policies, pool.labels).policy
-        if policy is None or (wanted and pool.name not in wanted):
-            continue
-        if gap := protection_gap(pool, policy, datetime.now(UTC)):
-            gaps[pool.name] = gap
-        elif policy.rotate_drifted or policy.move_first or policy.manage_budgets:
+        if policy and (policy.rotate_drifted or policy.move_first or policy.manage_budgets):
             protected.append(pool.name)
     if not protected:
         return None

@@ -15,6 +15,7 @@ from dataclasses import replace
 from typing import Final
 
 from forecast.inputs import Inputs, Note
+from forecast.ownership import manager_of
 from hooks import names
 from hooks.cluster.errors import NotServed
 from hooks.cluster.parsing import parse_named
@@ -22,6 +23,8 @@ from hooks.protocol.karpenter import parse_nodeclaim, parse_nodepool
 from hooks.protocol.nodepool_file import PoolFile, parse_nodepool_file
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.checks.pool_checks import SUSPEND_SETTING
+from hooks.rotation.model.disruption import DEFAULT_BUDGETS
+from hooks.rotation.model.nodepool import Pool
 from noderotation.console import InputError
 from noderotation.inputs.documents import (
     CLUSTER,
@@ -51,7 +54,12 @@ def read_inputs(source: Source, note: Callable[[str], None] | None = None) -> In
     Raise :class:`InputError` for an unusable file, and ClickException if a request to the cluster fails.
     Notes about text that was skipped in a file are passed to ``note``, or else added to the result's notes.
     """
-    return _from_files(source, note) if source.files else _from_cluster(source)
+    if source.files:
+        return _from_files(source, note)
+    inputs = _from_cluster(source)
+    return inputs.with_expected_budgets(
+        source.start(), read_at=source.reading_time(), is_proposal=False
+    )
 
 
 def is_suspended(policies: Iterable[Json]) -> bool:
@@ -89,7 +97,9 @@ def _from_files(source: Source, note: Callable[[str], None] | None) -> Inputs:
     changes = (Note(text, topic="overlay") for text in (*overlays.doubts(), *overlays.changes()))
     inputs = _parse_inputs(by_kind, [*changes, *ignored, *map(Note, notes)])
     inputs = inputs.with_drift(overlays.drifted_claims, source.start())
-    inputs = inputs.with_expected_budgets(source.start(), is_proposal=overlays.changes_set_up)
+    inputs = inputs.with_expected_budgets(
+        source.start(), read_at=None, is_proposal=overlays.changes_set_up
+    )
     return replace(inputs, node_pool_labels=tuple(labels))
 
 
@@ -157,7 +167,7 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
     pool_files = [parse_nodepool_file(document.value) for document in pools]
     return Inputs(
         policies=tuple(parse_policy(document.value) for document in policies),
-        pools=tuple(file.pool for file in pool_files),
+        pools=tuple(map(_with_likely_listing, (file.pool for file in pool_files), pools)),
         claims=tuple(
             parse_document(parse_nodeclaim, _with_default_uid(document)) for document in claims
         ),
@@ -178,6 +188,20 @@ def _parse_inputs(by_kind: list[list[Document]], notes: list[Note]) -> Inputs:
             for found in ignored_settings(d.value)
         ),
     )
+
+
+def _with_likely_listing(pool: Pool, document: Document) -> Pool:
+    """Return the NodePool of a dump with the tool that has probably listed its budgets.
+
+    kubectl omits ``managedFields``, which are the only sign of a server-side apply.
+    """
+    disruption = pool.disruption
+    meta = mapping_at(document.value, "metadata")
+    shows_owner = meta.get("managedFields") or names.LAST_APPLIED in mapping_at(meta, "annotations")
+    if document.source == CLUSTER or shows_owner or disruption.listed_by or disruption.own:
+        return pool
+    tool = "" if disruption.budgets == DEFAULT_BUDGETS else manager_of(document.value)
+    return replace(pool, disruption=replace(disruption, listed_by=tool))
 
 
 def _add(by_name: dict[str, Document], document: Document, kind: str) -> bool:

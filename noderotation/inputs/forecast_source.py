@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Final
 
 from forecast.inputs import Note
+from forecast.liveness import standstill_of
 from forecast.snapshot import Proposal, Snapshot
 from forecast.wording import roughly
 from hooks.rotation.model.durations import format_timestamp
@@ -33,6 +34,7 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
     Raise ClickException if reading fails.
     """
     now, notes = source.start(), list[str]()
+    clock = source.reading_time()
     documents = list(source.documents(notes.append))
     # Files beside --context are changes to that cluster, unless they are a dump themselves.
     is_live = not source.files or (source.context is not None and not is_dump(documents))
@@ -67,6 +69,8 @@ def read_snapshot(source: Source) -> tuple[Snapshot, datetime]:
         loaded = replace(loaded, proposal=proposal)
     # Short outputs show only the first notes, and those about a what-if matter most.
     first = [Note(text, topic="overlay") for text in (*doubts, *changes)]
+    if (standstill := standstill_of(loaded.heartbeat, clock)) is not None:
+        first.append(Note(standstill.message, topic="not running"))
     if source.new_image:
         first.append(Note("Because of --new-image, every node is Drifted from the start."))
     if source.as_if_active:
@@ -85,7 +89,9 @@ def _with_flags(source: Source, cluster: Snapshot, now: datetime, *, is_proposal
         cluster = cluster.as_if_active()
     if source.new_image:
         cluster = cluster.with_drift(cluster.fleet.claims, now)
-    return cluster.with_expected_budgets(now, is_proposal=is_proposal or source.as_if_active)
+    is_proposal = is_proposal or source.as_if_active
+    read_at = cluster.newest if source.files else source.reading_time()
+    return cluster.with_expected_budgets(now, read_at=read_at, is_proposal=is_proposal)
 
 
 def _from_files(source: Source, documents: Iterable[Document], notes: list[str]) -> Snapshot:

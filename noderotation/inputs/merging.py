@@ -13,6 +13,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from forecast.ownership import manager_of
 from hooks import names
+from hooks.protocol.disruption import parse_disruption
 from hooks.protocol.karpenter import defaults_of
 from hooks.protocol.policy import parse_policy
 from hooks.rotation.model.disruption import DEFAULT_BUDGETS
@@ -69,10 +70,19 @@ def merge(stored: Json, manifest: Document) -> Merged:
         return Merged(_replaced(stored, written, copied))
     written = {key: part for key, part in written.items() if key != "status"}
     if is_whole(written):
+        written = _with_managed_budgets(stored, written)
         return _merge_whole(_without_other_limit(stored, written), written)
     if _owner_of(stored) or last_applied(stored):
         stored = _without_other_limit(stored, written)
     return Merged(patched(stored, written))
+
+
+def _with_managed_budgets(stored: Json, written: Json) -> Json:
+    """Return a NodePool's manifest with the budgets that no tool removes, because it has not listed them."""
+    disruption = parse_disruption(stored)
+    if not disruption.own or value_at(written, ("spec", "disruption", "budgets")) is not None:
+        return written
+    return patched(written, {"spec": {"disruption": {"budgets": list(disruption.budgets)}}})
 
 
 def with_last_manifest(merged: Json, manifests: Sequence[Document]) -> Json:

@@ -168,7 +168,7 @@ class SnapshotBuilder:
             replace(inputs, notes=notes),
             max(newest.values(), default=None),
             release=self._release,
-            heartbeat=heartbeat_of(self._policies, newest),
+            heartbeat=heartbeat_of(self._policies, inputs.pool_manifests, newest),
         )
 
 

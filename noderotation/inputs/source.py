@@ -52,6 +52,10 @@ class Source(Access):
         """Return the time given with ``--at``, or else the current time, in whole seconds."""
         return parse_at_flag(self.at).replace(microsecond=0)
 
+    def reading_time(self) -> datetime:
+        """Return the time of which the cluster is taken to show the state. ``--at`` can name a later one."""
+        return min(self.start(), parse_at_flag(None))
+
     def time_of_dump(self, newest: datetime | None, now: datetime) -> datetime | None:
         """Return the newest timestamp in the input if that counts as the present instead of ``now``."""
         if newest is None or not self.files or self.at is not None:

@@ -170,7 +170,7 @@ def status_json(report: StatusReport) -> JsonObject:
     standstill = report.standstill
     return {
         "at": report.now,
-        **({"notRunningSince": standstill.heartbeat.since} if standstill else {}),
+        **({"notRunningSince": standstill.since} if standstill else {}),
         **gap_fields(report.gaps),
         "pools": [
             {

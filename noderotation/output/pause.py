@@ -86,7 +86,12 @@ def effect_blocks(
         if effects.drifted and "drift" in reasons:
             yield f"Karpenter may replace {counted(len(effects.drifted), 'Drifted node')} during the pause."
     unpaused = "Karpenter still expires nodes and finishes drains."
-    if reasons:
+    if effects is not None and not effects.is_running:
+        yield (
+            f"{unpaused} noderotation is not running, so it cannot pause consolidation either. Run"
+            " `noderotation doctor`."
+        )
+    elif reasons:
         pools = _pools([each.pool.name for each in changes if each.disruptions])
         yield (
             f"{unpaused} It can also replace nodes for {' or '.join(reasons)} in {pools}."

@@ -17,7 +17,7 @@ from tests.e2e.invariants import SAFETY
 from tests.e2e.stage import RealStage
 from tests.scenarios.apps import Apps
 from tests.scenarios.manifests import NAMESPACE, lodgers
-from tests.scenarios.recommended import consolidation_pause
+from tests.scenarios.recommended import NO_DRIFT, consolidation_pause
 from tests.scenarios.wishes import rule
 
 NODE_CLASS = "karpenter.k8s.aws/ec2nodeclass"
@@ -69,9 +69,9 @@ class AwsNight(BadNight):
         template["spec"]["nodeClassRef"]["name"] = self.name
         by_label = {one["key"]: one for one in (*template["spec"]["requirements"], *requirements)}
         template["spec"]["requirements"] = list(by_label.values())
-        for budget in pool["spec"]["disruption"]["budgets"]:
-            if "schedule" in budget:
-                budget.update(consolidation_pause(self.stage.now()))
+        # Some scenarios drift the nodes before they have a policy, so the manifest has the budgets.
+        pause = consolidation_pause(self.stage.now())
+        pool["spec"]["disruption"]["budgets"] = [{"nodes": "10%"}, NO_DRIFT, pause]
         pool["spec"] |= spec
         self.apply_pool(pool)
 

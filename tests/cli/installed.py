@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import copy
 import json
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from hooks import names
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.protocol.policy import parse_policy
+from hooks.rotation.disruption.managed import wanted_change
+from hooks.rotation.state.records import to_annotation
 from hooks.sync.rotationpolicy import sync
 from simulator.cluster.httpapi.targets import prefix_of
 from simulator.cluster.store.kinds import SERVED
@@ -15,9 +20,11 @@ from tests.cluster.standin import Reply, Seen, StandIn
 from tests.cluster.things import POOLS
 from tests.forecast.dumps import Object
 from tests.manifest_files import ALL, HOOKS, SYSTEM, the
+from tests.support.mergepatch import merged
 
 _OPEN_SCHEMA = {"openAPIV3Schema": {"x-kubernetes-preserve-unknown-fields": True}}
 _ANY_CRD = {"spec": {"versions": [{"name": "v1alpha1", "served": True, "schema": _OPEN_SCHEMA}]}}
+WEEK = timedelta(weeks=1)
 RELEASE = {"meta.helm.sh/release-name": "rotator", "meta.helm.sh/release-namespace": "platform"}
 
 
@@ -48,6 +55,8 @@ class Installed:
     def __init__(self, server: StandIn) -> None:
         self.server = server
         self.may_evict = True
+        self.may_patch_nodepools = True
+        self.keeps_budgets = True
         self.syncs = True
         self.counter = calls(200)
         hooks = copy.deepcopy(the("Deployment", SYSTEM, HOOKS))
@@ -84,16 +93,38 @@ class Installed:
         if seen.path == PROXY:
             return self.counter(seen)
         if seen.path.endswith("/subjectaccessreviews"):
-            evicts = seen.body["spec"]["resourceAttributes"]["subresource"] == "eviction"
-            return Reply(201, {"status": {"allowed": self.may_evict or not evicts}})
+            return Reply(201, {"status": {"allowed": self._allows(seen.body["spec"])}})
         if seen.path.endswith("/selfsubjectreviews"):
             user = seen.headers.get("Impersonate-User")
             return Reply(201, {"status": {"userInfo": {"username": user}}})
         if seen.path.endswith("/eviction"):
             return Reply(201, {})
         if self.syncs and seen.method == "GET" and seen.path.startswith(POLICIES):
+            self._sync_budgets()
             self._sync_policies()
         return None
+
+    def _allows(self, review: Object) -> bool:
+        asked = review["resourceAttributes"]
+        if (asked["verb"], asked["resource"]) == ("patch", "nodepools"):
+            return self.may_patch_nodepools
+        return self.may_evict or asked["subresource"] != "eviction"
+
+    def _sync_budgets(self) -> None:
+        if not (self.may_patch_nodepools and self.keeps_budgets):
+            return
+        policies = tuple(map(parse_policy, self.stored(POLICIES).values()))
+        for stored in self.stored(POOLS).values():
+            change = wanted_change(
+                parse_nodepool(stored), policies, datetime.now(UTC), lease=WEEK, exposed=None
+            )
+            if change is not None:
+                record = change.record and to_annotation(change.record)
+                patch = {
+                    "metadata": {"annotations": {names.MANAGED_BUDGETS: record}},
+                    "spec": {"disruption": {"budgets": list(change.budgets)}},
+                }
+                self.server.put(POOLS, merged(stored, patch))
 
     def _sync_policies(self) -> None:
         related = {
@@ -118,6 +149,14 @@ class Installed:
 
     def budgets(self, pool: str = "api") -> Any:
         return self.stored(POOLS)[pool]["spec"]["disruption"]["budgets"]
+
+    def budgets_of_user(self, pool: str = "api") -> list[object]:
+        return list(parse_nodepool(self.stored(POOLS)[pool]).disruption.of_user)
+
+    def managed(self, pool: str = "api") -> dict[str, str]:
+        """Return the schedule of each of the hook server's budgets, by its purpose."""
+        own = parse_nodepool(self.stored(POOLS)[pool]).disruption.own
+        return {each.purpose: each.schedule for each in own}
 
     def written(self) -> list[str]:
         """Return the name of the object of each write that was not a dry run."""

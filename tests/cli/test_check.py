@@ -18,8 +18,8 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 WORKED_EXAMPLE = Path(__file__).parent / "worked_example"
 AT = "2026-11-29T22:00:00Z"
 DRIFTS = (
-    "A template change drifts every node, so first add the NodePool disruption budget "
-    '{nodes: "0", reasons: [Drifted]} and set rotateDrifted.'
+    "A template change drifts every node, so first block Karpenter's drift with rotateDrifted and"
+    " manageBudgets."
 )
 FATAL = (
     "The expireAfter of NodePool api (14d) is too short for the maintenance windows. A node must "
@@ -38,6 +38,7 @@ so that a rotation that starts late in the window can finish.
 The budgets' schedules are in UTC, and need no change for daylight saving time.
   Replace the NodePool's spec.disruption.budgets with the list below, which already includes the \
 NodePool's existing budgets.
+  To let noderotation keep these budgets instead, set manageBudgets: true in the policy.
   spec:
     disruption:
       budgets:

@@ -129,7 +129,7 @@ def test_the_nodes_that_the_pause_does_not_protect_are_listed(tmp_path: Path) ->
         "No node will expire",
         "stopped: draining.",
         "drain: surging.",
-        "Karpenter is not",
+        "Karpenter still expires",
     ):
         assert part in text
 

@@ -1,4 +1,4 @@
-"""``noderotation suggest --apply`` against the embedded API server."""
+"""``noderotation suggest --apply`` against the embedded API server, if the hook server keeps no budgets."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.cli.test_doctor import DECORATOR, DEPLOYMENT, META_PODS, PODS, POLICI
 from tests.cluster.standin import HANG_UP, Reply, Seen, StandIn, status_of
 from tests.cluster.things import POOLS
 from tests.forecast.dumps import NOW, Object, pod, policy, pool
-from tests.forecast.test_suggest import a_pool, limited, nodes, prose
+from tests.forecast.test_suggest import a_pool, limited, nodes
 from tests.forecast.test_suggest_no_worse import a_fleet
 from tests.support.mergepatch import merged
 from tests.support.recommended import RECOMMENDED_SPEC
@@ -54,7 +54,10 @@ def empty(server: StandIn, monkeypatch: pytest.MonkeyPatch) -> Installed:
     monkeypatch.setattr(
         "noderotation.doctor.servers._pods_ca_lacks_key_identifier", lambda _: False
     )
-    return Installed(server)
+    installed = Installed(server)
+    # test_suggest_budgets.py covers a hook server that keeps the disruption budgets.
+    installed.may_patch_nodepools = False
+    return installed
 
 
 @pytest.fixture
@@ -105,7 +108,9 @@ def test_it_shows_and_applies_only_the_required_steps(cluster: Installed, run: R
     assert cluster.budgets() == [OWN, DRIFT_BUDGET, PAUSE]
     assert cluster.stored(POOLS)["api"]["spec"]["template"] == ordinary()["spec"]["template"]
     spec = cluster.stored(POLICIES)["suggested"]["spec"]
-    assert merged(spec, RECOMMENDED_SPEC) == spec
+    assert merged(spec, RECOMMENDED_SPEC) == spec | {"manageBudgets": True}
+    assert "manageBudgets" not in spec
+    assert "manageBudgets.enabled=true" in done.stdout
     assert '      - {nodes: "20%"}\n+     - {nodes: "0", reasons: [Drifted]}\n' in done.stdout
     assert "+   strategy: MoveFirst" in done.stdout
     assert "Result: passed" in done.stdout
@@ -142,7 +147,11 @@ def test_other_hours_update_the_policy(cluster: Installed, run: Run) -> None:
     (only,) = cluster.stored(POLICIES).values()
     assert [each["start"] for each in only["spec"]["maintenanceWindows"]] == ["20:00"]
     assert re.search(r'^- .*"02:00".*\n\+ .*"20:00"', done.stdout, re.MULTILINE)
-    assert "paused consolidation for the old windows" in prose(done.stdout)
+    assert cluster.budgets() == [
+        OWN,
+        DRIFT_BUDGET,
+        PAUSE | {"schedule": "0 18 * * *", "duration": "5h20m"},
+    ]
 
 
 @pytest.mark.parametrize(
@@ -401,6 +410,7 @@ def test_a_half_done_run_is_completed_to_the_same_result(
     assert written == ["api", "full", "suggested-recreate", "suggested"]
     for each in policies:
         stored = cluster.stored(POLICIES)[each["metadata"]["name"]]
+        assert each["spec"].pop("manageBudgets")
         assert merged(stored, each) == stored
         assert stored["spec"]["nodePoolSelector"] == each["spec"]["nodePoolSelector"]
 

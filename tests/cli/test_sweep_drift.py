@@ -8,12 +8,16 @@ from typing import Any
 import pytest
 
 from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.rotation.model.moves import FailedWorkload, Return, Returns
+from hooks.rotation.model.records import Revision, Workload
+from hooks.rotation.state.records import to_annotation
 from tests.cli.conftest import Run
 from tests.cli.installed import put
 from tests.cli.test_suggest_apply import BY_HELM, OWN, PAUSE, refuse
 from tests.cluster.standin import StandIn
 from tests.cluster.things import POOLS
-from tests.forecast.dumps import Object, pool
+from tests.forecast.dumps import NOW, Object, node, ours, pool
+from tests.forecast.test_drift import drifted
 from tests.forecast.test_suggest_no_worse import follow
 from tests.manifest_files import the
 from tests.support.mergepatch import merged
@@ -130,3 +134,35 @@ def test_endless_or_invalid_schedules_still_block_drift(
 def test_it_warns_if_no_budget_limits_drift_any_more(server: StandIn, run: Run) -> None:
     put(server, with_budgets(OWN | {"reasons": ["Empty"]}, DRIFT_BUDGET))
     assert "all drifted nodes at once" in run(*UNBLOCK, "--dry-run").stderr
+
+
+@pytest.fixture
+def returned(server: StandIn) -> StandIn:
+    """A cluster in which only a return keeps the one working node from being replaced with a bad image."""
+    failure = FailedWorkload("web", workload=Workload("shop", "Deployment", "web"))
+    going_back = Return("a", "a", NOW, failures=(failure,), revision=Revision("ami-bad", "", ""))
+    marks = ours(returns=to_annotation(Returns((going_back,))))
+    others = (node(f"n{n}", "300h", marks=ours(retry_count="1")) for n in range(40))
+    nodepool = merged(with_budgets(OWN, DRIFT_BUDGET), {"metadata": {"annotations": marks}})
+    put(server, nodepool, drifted("a"), *others)
+    return server
+
+
+@pytest.mark.parametrize("agrees", [True, False])
+def test_at_a_terminal_it_asks_before_working_nodes_are_drained(
+    returned: StandIn, run: Run, monkeypatch: pytest.MonkeyPatch, agrees: bool
+) -> None:
+    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
+    monkeypatch.setattr("click.confirm", lambda *_, **__: agrees)
+    done = run(*UNBLOCK)
+    warning = " ".join(done.stderr.split())
+    assert all(part in warning for part in ("ami-bad", "shop/web", "no way back: a."))
+    assert (done.exit_code, bool(returned.writes())) == ((0, True) if agrees else (1, False))
+
+
+def test_a_script_is_warned_and_gets_one_screen(returned: StandIn, run: Run) -> None:
+    done = run(*UNBLOCK)
+    assert (done.exit_code, budgets_in(returned)) == (0, [OWN])
+    assert "ami-bad" in done.stderr
+    assert "40 NodeClaims" in done.stdout
+    assert len(done.output.splitlines()) < 12

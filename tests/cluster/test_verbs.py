@@ -58,6 +58,8 @@ def test_these_verbs_and_no_others() -> None:
         "patch_deployment",
         "patch_node",
         "patch_nodeclaim",
+        "patch_nodepool",
+        "patch_policy_status",
         "within",
     }
 

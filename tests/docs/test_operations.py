@@ -7,7 +7,6 @@ import re
 from pathlib import Path
 
 import pytest
-import urllib3
 import yaml
 from click.testing import CliRunner
 
@@ -15,7 +14,7 @@ from noderotation.commands.main import group
 from noderotation.inputs.forecast_source import read_snapshot
 from noderotation.inputs.source import Source
 from tests.docs.pages import ROOT
-from tests.forecast.dumps import EXAMPLE, dump, pool
+from tests.forecast.dumps import EXAMPLE, dump
 from tests.forecast.served import invoke_on, serving
 
 PAGE = (ROOT / "docs" / "operate.md").read_text()
@@ -49,18 +48,3 @@ def test_no_node_is_rotated_in_the_holiday(tmp_path: Path, monkeypatch: pytest.M
     starts = [each["start"] for each in plan["rotations"] if each["nodePool"] == "shop"]
     assert min(starts) < start < end < max(starts)
     assert [at for at in starts if start <= at < end] == []
-
-
-def test_the_patch_stops_karpenter_and_is_undone_only_once(tmp_path: Path) -> None:
-    stop, undo = re.findall(r"-p '(.*)'", PAGE)
-    settings = {"budgets": [{"nodes": "10%"}]}
-    with serving([pool(disruption=settings)]) as server, urllib3.PoolManager() as http:
-        url = f"{server.url}/apis/karpenter.sh/v1/nodepools/api"
-        headers = {"Content-Type": "application/json-patch+json"}
-        for patch in (stop, undo, undo):
-            http.request("PATCH", url, body=patch, headers=headers)
-            printed = " ".join(invoke_on(server, tmp_path, PAUSE).stdout.split())
-            assert ("already block drift" in printed) == (patch == stop)
-        assert (
-            http.request("GET", url).json()["spec"]["disruption"]["budgets"] == settings["budgets"]
-        )

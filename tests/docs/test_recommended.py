@@ -11,11 +11,10 @@ import yaml
 
 from forecast.recommended import CHART_VALUES, RECOMMENDED_POLICY
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import changed_settings
-from tests.docs.pages import ROOT
-from tests.forecast.dumps import Object, node, policy, pool, run
+from tests.docs.pages import PAGES, ROOT
+from tests.forecast.dumps import node, policy, pool, run
 from tests.forecast.test_suggest import suggested
 from tests.shipped.shell import blocks
 from tests.support.recommended import RECOMMENDED_SPEC, settings_of
@@ -28,12 +27,6 @@ VALUES = {key: str(value).lower() for key, value in CHART_VALUES.items()}
 
 def values_in(commands: str) -> dict[str, str]:
     return {key: text for key, text in re.findall(r"([\w.]+)=(\w+)", commands) if key in VALUES}
-
-
-def advised_budgets(*objects: Object) -> dict[str, list[Object]]:
-    """Return the budgets that ``check`` prints for each NodePool that lacks the pause of consolidation."""
-    advice = json.loads(run("check -o json", *objects).stdout)["consolidationBudgets"]
-    return {each["nodePool"]: each["budgets"] for each in advice}
 
 
 def test_the_definition_survives_the_way_through_a_manifest() -> None:
@@ -59,14 +52,14 @@ def test_the_policy_of_the_readme_has_it() -> None:
 
 
 def test_the_manual_steps_have_it() -> None:
-    (block_drift,) = blocks(BY_HAND, "sh", "Block Karpenter's drift")
     (write_policy,) = blocks(BY_HAND, "sh", "Write a policy")
     manifest = yaml.safe_load(write_policy.split("END\n")[1])
     assert settings_of(manifest["spec"]) == RECOMMENDED_SPEC
-    assert json.dumps(DRIFT_BUDGET) in block_drift
-    (pause_consolidation,) = blocks(BY_HAND, "sh", "Pause consolidation")
-    _, pause = advised_budgets(manifest, pool())["api"]
-    assert [each["value"] for each in json.loads(pause_consolidation.split("'")[1])] == [pause]
+
+
+def test_no_page_patches_disruption_budgets() -> None:
+    commands = (block for text in PAGES.values() for block in re.findall(r"(?s)```sh.*?```", text))
+    assert [each for each in commands if "kubectl patch" in each and "budgets" in each] == []
 
 
 def test_the_reference_has_the_max_age_and_the_reserve_of_suggest() -> None:
@@ -101,17 +94,14 @@ def test_the_example_cluster_has_it() -> None:
     shop, _ = yaml.safe_load_all(Path(ROOT, "examples", "trouble", "policies.yaml").read_text())
     assert settings_of(shop["spec"]) == RECOMMENDED_SPEC
     cluster = yaml.safe_load(Path(ROOT, "examples", "trouble", "cluster.yaml").read_text())
-    assert advised_budgets(shop, cluster) == {}
+    assert "unprotected" not in json.loads(run("check -o json", shop, cluster).stdout)
 
 
 def test_suggest_starts_from_it() -> None:
     result = suggested(pool(), node("a", "200h"))
-    add_budgets, install, _, _ = result["steps"]
+    install, _, _ = result["steps"]
     assert [settings_of(each["spec"]) for each in result["policies"]] == [RECOMMENDED_SPEC]
-    default, pause = advised_budgets(*result["policies"], pool())["api"]
-    budgets = json.dumps([default, DRIFT_BUDGET, pause], separators=(",", ":"))
-    assert budgets in add_budgets["commands"][0]
-    assert add_budgets["required"]
+    assert not any(change["required"] for change in result["nodePoolChanges"])
     assert "recommended=true" in install["commands"][0]
 
 

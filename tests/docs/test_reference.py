@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from typing import get_args, get_type_hints
+from unittest.mock import ANY
 
 from forecast.model import causes, obstacles, pod_risks
 from forecast.model.simulated_node import SimulatedNode
@@ -14,6 +15,7 @@ from hooks.drain.reasons import Outcome
 from hooks.drain.verdict import TABLE as EVICTIONS
 from hooks.drain.writes import Code as AnnotationCode
 from hooks.rotation.checks.hazards import HAZARD_REASONS
+from hooks.rotation.disruption.managed import Obstacle
 from hooks.rotation.model.blockers import StartBlocker
 from hooks.rotation.model.codes import Code, ObjectCode
 from hooks.rotation.model.reasons import Reason, SkipReason
@@ -88,7 +90,9 @@ def test_the_guide_to_the_graceful_drain_names_the_cases_that_it_cannot_protect(
 
 def test_every_reason_of_a_condition_is_listed() -> None:
     listed = [row[2] for row in rows(section(REASONS, "Conditions of a RotationPolicy"))]
-    assert listed == [*ReadyReason, names.VERIFICATION_HAS_FAILED, Reason.MOVE_RETURNED]
+    assert listed == [*ReadyReason, names.VERIFICATION_HAS_FAILED, Reason.MOVE_RETURNED, ANY]
+    status = (ROOT / "docs/reference/policy-status.md").read_text()
+    assert {row[0] for row in rows(section(status, "Unprotected"))} == set(Obstacle)
 
 
 def test_every_code_that_only_a_plan_reports_is_listed() -> None:

@@ -10,7 +10,16 @@ import yaml
 
 from noderotation.doctor import required_permissions as required
 from noderotation.doctor.required_permissions import Permission
-from tests.manifest_files import ALL, DRAIN, EVICTION, HOOKS, MOVE_FIRST, OVERLAYS, identity
+from tests.manifest_files import (
+    ALL,
+    DRAIN,
+    EVICTION,
+    HOOKS,
+    MANAGE_BUDGETS,
+    MOVE_FIRST,
+    OVERLAYS,
+    identity,
+)
 
 
 def metacontroller_roles(file: str) -> list[Any]:
@@ -35,6 +44,7 @@ def granted(objects: list[Any], account: str) -> set[Permission]:
     ("listed", "objects", "account"),
     [
         (required.HOOK_SERVER + required.HOOK_SERVER_FOR_MOVES, ALL + MOVE_FIRST, HOOKS),
+        (required.HOOK_SERVER_FOR_BUDGETS, MANAGE_BUDGETS, HOOKS),
         (required.HOOK_SERVER_FOR_DRAIN, DRAIN, HOOKS),
         (required.EVICTION_SERVER, DRAIN, EVICTION),
         (

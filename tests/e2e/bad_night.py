@@ -16,7 +16,6 @@ from tests.scenarios.faults import PROBED_POD
 from tests.scenarios.manifests import NAMESPACE, Shape, lodgers, node_class, node_pool
 from tests.scenarios.recommended import (
     NO_DRIFT,
-    consolidation_pause,
     default_disruption,
     recommended_policy,
 )
@@ -35,16 +34,16 @@ class BadNight:
         self.stage = stage
         self.registry = Registry()
         self.world = Apps(stage, stage.name)
+        self._manages_budgets = False
         self._claims: list[str] = []
         self._original_pods: list[Object] = []
 
     def create_pool(self, *, pauses_consolidation: bool = False) -> None:
         """Create the NodePool, whose nodes have 3.9 allocatable CPUs."""
-        budgets = [NO_DRIFT]
-        if pauses_consolidation:
-            budgets.append(consolidation_pause(self.stage.now()))
+        self._manages_budgets = pauses_consolidation
         pool = node_pool(self.stage.name, Shape())
-        pool["spec"]["disruption"] = default_disruption(*budgets)
+        own = () if pauses_consolidation else (NO_DRIFT,)
+        pool["spec"]["disruption"] = default_disruption(*own)
         self.stage.api.apply_objects(node_class(self.stage.name), pool)
 
     def deployment(self, name: str, cpu: str, replicas: int = 1) -> Object:
@@ -87,7 +86,7 @@ class BadNight:
         # The nodes are seconds old. With a soak, even their own template would count as untested.
         policy["spec"]["safety"] = {"canarySoak": "0s", "recoveryTimeout": recovery_timeout}
         policy["spec"]["surge"]["cooldownAfter"] = "0s"
-        policy["spec"] |= spec
+        policy["spec"] |= {"manageBudgets": self._manages_budgets, **spec}
         self.stage.api.apply_objects(policy)
 
     def await_rotation(self) -> None:

@@ -127,6 +127,7 @@ def signals(
 def server(plane: ControlPlane, installation: Installation) -> Iterator[HookServer]:
     """The hook server of all scenarios that leave it alone."""
     installation.allow_evictions()
+    installation.allow_patches()
     with HookServer(plane, installation) as running:
         yield running
 

@@ -25,7 +25,7 @@ from tests.e2e.credentials import CONTROLLER
 from tests.e2e.front import EVERYBODY, Front
 from tests.e2e.processes import Child, answers, free_ports
 from tests.e2e.programs import metacontroller
-from tests.manifest_files import MOVE_FIRST, OVERLAYS
+from tests.manifest_files import MANAGE_BUDGETS, MOVE_FIRST, OVERLAYS
 from tests.scenarios.policies import policy
 
 HERE = Path(__file__).parent
@@ -71,6 +71,11 @@ class Installation:
         """Install the ClusterRole that the strategy MoveFirst needs, unless it is installed."""
         if MOVE_FIRST[0] not in self._added:
             self.add(*MOVE_FIRST)
+
+    def allow_patches(self) -> None:
+        """Install the ClusterRole that ``manageBudgets`` needs, unless it is installed."""
+        if MANAGE_BUDGETS[0] not in self._added:
+            self.add(*MANAGE_BUDGETS)
 
     def manifests(self) -> list[Object]:
         """The shipped manifests, pointed to the hook server of these tests, and what was added."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -28,8 +27,9 @@ from tests.e2e.control_plane import ControlPlane
 from tests.e2e.drain.server import GracefulDrain
 from tests.e2e.installation import NAMESPACE, SERVICE_ACCOUNT, Installation
 from tests.e2e.stage import HookServer
+from tests.e2e.visible import denial, present, thing, visibly_running
 from tests.e2e.world import World
-from tests.manifest_files import MOVE_FIRST, deployment
+from tests.manifest_files import MOVE_FIRST
 from tests.scenarios.policies import policy
 from tests.support.real_prometheus import real_prometheus
 from tests.support.waiting import wait_until
@@ -37,7 +37,6 @@ from tests.support.waiting import wait_until
 POOL = "doctor"
 DRY_RUNS = ("nodepool-update", "nodeclaim-patch", "node-patch", "placeholder", "nodeclaim-delete")
 RBAC = "rbac.authorization.k8s.io"
-ADMISSION = "admissionregistration.k8s.io/v1"
 READ = {"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}
 TRY = [
     {"apiGroups": [""], "resources": ["serviceaccounts"], "verbs": ["impersonate"]},
@@ -48,11 +47,6 @@ TRY = [
         "verbs": ["create"],
     },
 ]
-
-
-def thing(version: str, kind: str, name: str, namespace: str = "", **rest: object) -> Object:
-    metadata = {"name": name, **({"namespace": namespace} if namespace else {})}
-    return {"apiVersion": version, "kind": kind, "metadata": metadata, **rest}
 
 
 def user(name: str, *rules: Object) -> list[Object]:
@@ -68,35 +62,6 @@ def user(name: str, *rules: Object) -> list[Object]:
             subjects=[{"kind": "ServiceAccount", "name": name, "namespace": NAMESPACE}],
         ),
     ]
-
-
-def denial(name: str, resource: str, operation: str, condition: str) -> list[Object]:
-    """A ValidatingAdmissionPolicy that denies requests for which ``condition`` is true."""
-    rule = {
-        "apiGroups": ["*"],
-        "apiVersions": ["*"],
-        "resources": [resource],
-        "operations": [operation],
-    }
-    spec = {
-        "matchConstraints": {"resourceRules": [rule]},
-        "validations": [{"expression": f"!({condition})", "message": f"{name} says no"}],
-    }
-    binding = {"policyName": name, "validationActions": ["Deny"]}
-    return [
-        thing(ADMISSION, "ValidatingAdmissionPolicy", name, spec=spec),
-        thing(ADMISSION, "ValidatingAdmissionPolicyBinding", name, spec=binding),
-    ]
-
-
-@contextmanager
-def present(plane: ControlPlane, *objects: Object) -> Iterator[None]:
-    given = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
-    plane.api.kubectl("apply", "--server-side", "--filename=-", given=given)
-    try:
-        yield
-    finally:
-        plane.api.kubectl("delete", "--wait=false", "--filename=-", given=given)
 
 
 @dataclass(frozen=True)
@@ -132,35 +97,9 @@ def doctor_as(plane: ControlPlane, name: str) -> Doctor:
 def world(plane: ControlPlane, server: HookServer) -> Iterator[World]:
     """One node, no RotationPolicy, and the objects that show the hook server and Metacontroller."""
     assert server is not None
-    labels = {names.APP_NAME_LABEL: "metacontroller"}
-    image = "ghcr.io/metacontroller/metacontroller:v4.17.2"
-    template = {
-        "metadata": {"labels": labels},
-        "spec": {
-            "serviceAccountName": "metacontroller",
-            "containers": [{"name": "metacontroller", "image": image}],
-        },
-    }
-    spec = {"replicas": 0, "selector": {"matchLabels": labels}, "template": template}
-    metacontroller = thing("apps/v1", "StatefulSet", "metacontroller", "metacontroller", spec=spec)
-    metacontroller["metadata"]["labels"] = labels
-    installed = plane.api.get("Deployment", SERVICE_ACCOUNT, NAMESPACE)["spec"]["template"]["spec"]
-    pod = thing("v1", "Pod", "hooks", NAMESPACE, spec={**installed, "schedulerName": "nobody"})
-    pod["metadata"]["labels"] = deployment()["selector"]["matchLabels"]
-    plane.api.apply_objects(thing("v1", "Namespace", "metacontroller"))
-    # The StatefulSet leaves this Pod alone, because its name has no ordinal.
-    running = {
-        "containers": [{"name": "metacontroller", "image": image}],
-        "schedulerName": "nobody",
-    }
-    controller = thing("v1", "Pod", "controller", "metacontroller", spec=running)
-    controller["metadata"]["labels"] = labels
     made = World(plane.api, POOL, stateful=0, stateless=1)
     users = (*user("doctor", READ, *TRY), *user("reader", READ))
-    with present(plane, metacontroller, pod, controller, *users):
-        status = {"podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]}
-        plane.api.patch("Pod", "hooks", {"status": status}, NAMESPACE, "status")
-        plane.api.patch("Pod", "controller", {"status": status}, "metacontroller", "status")
+    with visibly_running(plane), present(plane, *users):
         made.create()
         yield made
     for kind in ("Deployment", "StatefulSet", "PodDisruptionBudget", "NodePool"):

@@ -34,6 +34,7 @@ def server_with(
     plane: ControlPlane, installation: Installation, pools: str, settings: Mapping[str, str]
 ) -> Iterator[HookServer]:
     installation.allow_evictions()
+    installation.allow_patches()
     with HookServer(plane, installation, pools) as server:
         server.kill()
         server.start(settings)

@@ -6,6 +6,7 @@ The previous release comes from git. Its CRDs and permissions need a control pla
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -13,20 +14,28 @@ from typing import Final
 
 import pytest
 
+from hooks.protocol.disruption import parse_disruption
+from hooks.protocol.karpenter import parse_nodepool
+from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.rotation.model.disruption import Disruption
 from simulator.verdict.lifecycle import all_replaced
-from simulator.verdict.queries import anchors
+from simulator.verdict.queries import anchors, has_condition
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.history import Recorder
-from tests.e2e.installation import CHECKOUT, Installation
+from tests.e2e.installation import CHECKOUT, Installation, command, python_path
 from tests.e2e.stage import HookServer, RealStage
+from tests.e2e.visible import visibly_running
+from tests.e2e.world import World
 from tests.scenarios.apps import RACES, begin_apps
 from tests.scenarios.driver import RotationDriver, begin
 from tests.scenarios.faults import PROBED_POD, set_image
-from tests.scenarios.manifests import Shape
+from tests.scenarios.manifests import Shape, lodgers, node_class, node_pool
 from tests.scenarios.policies import SAFETY
+from tests.shipped.test_guides import NOON, zone_at
 
 PREVIOUS_RELEASE: Final = "872559e9"
 """The commit of release 0.6.0."""
+SUGGESTED: Final = "suggested-pool"
 
 
 @pytest.fixture(scope="session")
@@ -50,7 +59,9 @@ def installation(
 def test_rotations_continue_and_a_halt_stays(
     plane: ControlPlane, installation: Installation, history: Recorder
 ) -> None:
-    with HookServer(plane, installation) as server:
+    installation.allow_evictions()
+    with HookServer(plane, installation) as server, visibly_running(plane):
+        static = _apply_suggestion_of_release(plane, installation)
         stages = [
             RealStage(name, plane, history, server, crowded=True)
             for name in ("halted", "draining", "surging")
@@ -70,6 +81,7 @@ def test_rotations_continue_and_a_halt_stays(
             history.expect_a_gap()
             plane.api.apply_objects(*installation.manifests())
             server.start()
+            assert _disruption(plane).budgets == static, "the upgrade alone changes no budget"
 
             draining.world.require_available(draining.world.size - 1)
             surging.world.register_after("0s")
@@ -86,6 +98,65 @@ def test_rotations_continue_and_a_halt_stays(
             halted.finish()
             first, repaired, last = (one.claim for one in halted.rotations())
             assert (repaired, sorted([first, last])) == (broken, halted.originals)
+
+        _hand_over_the_budgets(plane, installation, history)
+
+
+def _disruption(plane: ControlPlane) -> Disruption:
+    return parse_disruption(plane.api.get("NodePool", SUGGESTED))
+
+
+def _suggest(plane: ControlPlane, installation: Installation) -> str:
+    """Run ``suggest --apply`` of the installed release. Its last step, ``doctor``, reaches no Pod."""
+    flags = [f"--pool={SUGGESTED}", "--apply", "--yes", f"--kubeconfig={plane.kubeconfig}"]
+    hours = ["--start=02:00", "--end=06:00", f"--timezone={zone_at(NOON)}"]
+    done = subprocess.run(
+        [command()[0], "suggest", *flags, *hours],
+        env={**os.environ, **python_path(installation.release)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert "Running `noderotation doctor`" in done.stdout, done.stdout + done.stderr
+    return done.stdout
+
+
+def _apply_suggestion_of_release(
+    plane: ControlPlane, installation: Installation
+) -> tuple[object, ...]:
+    """Create a NodePool with a Drifted node, and return the budgets that the previous release gave it."""
+    pool = node_pool(SUGGESTED, Shape(lifetime="720h"))
+    del pool["spec"]["disruption"]
+    plane.api.apply_objects(node_class(SUGGESTED), pool, lodgers(SUGGESTED, "web", "1"))
+    World(plane.api, SUGGESTED).await_lodgers("web")
+    _suggest(plane, installation)
+    budgets = _disruption(plane).budgets
+    assert (len(budgets), DRIFT_BUDGET in budgets) == (3, True)
+    plane.api.patch(
+        "NodePool", SUGGESTED, {"spec": {"template": {"metadata": {"labels": {"a": "b"}}}}}
+    )
+    return budgets
+
+
+def _hand_over_the_budgets(
+    plane: ControlPlane, installation: Installation, history: Recorder
+) -> None:
+    world = World(plane.api, SUGGESTED)
+    original = world.claims()
+    assert has_condition(world.claim(*original), "Drifted")
+    installation.allow_patches()
+    since = len(history.changes)
+    _suggest(plane, installation)
+    after = _disruption(plane)
+    assert after.of_user == ({"nodes": "10%"},)
+    assert [each.purpose for each in after.own] == ["drift", "windows"]
+    history.catch_up("NodePool", fields=f"metadata.name={SUGGESTED}")
+    versions = [
+        e.object for e in history.changes[since:] if e.kind == "NodePool" and e.name == SUGGESTED
+    ]
+    assert len(versions) >= 2
+    assert all(parse_nodepool(each).drift_is_held for each in versions), "drift was never unblocked"
+    assert world.claims() == original
 
 
 def _halt(stage: RealStage) -> RotationDriver:

@@ -54,15 +54,14 @@ def test_drift_is_blocked_first_and_a_template_change_comes_last() -> None:
     world = with_template(limited("api", 2, -4), terminationGracePeriod=None), *nodes(2, "300h")
     steps = suggested(*world, flags="--recreate api")["steps"]
     assert [(each["action"], each["required"]) for each in steps] == [
-        ("changeNodePools", True),
-        ("changeNodePools", True),
         ("install", True),
         ("applyPolicies", True),
+        ("changeNodePools", True),
         ("changeNodePools", False),
         ("changeNodePools", False),
     ]
-    first, limits, *_, grace, reserve = steps
-    assert ("Drifted" in first["commands"][0], "limits" in limits["commands"][0]) == (True, True)
+    _, apply, limits, grace, reserve = steps
+    assert ("not protected" in apply["message"], "limits" in limits["commands"][0]) == (True, True)
     assert "terminationGracePeriod" in grace["commands"][0]
     assert "expireAfter" in reserve["commands"][0]
     assert all("This drifts all nodes" in each["message"] for each in (grace, reserve))
@@ -90,7 +89,7 @@ def test_no_template_change_is_proposed_where_drift_cannot_be_blocked(world: lis
     ],
 )
 def test_advice_about_the_template_says_what_it_causes(made: Object, code: str) -> None:
-    assert "drifts every node, so first add the" in findings(policy(), made)[code]
+    assert "drifts every node, so first block" in findings(policy(), made)[code]
     blocked = merged(made, {"spec": {"disruption": NO_DRIFT}})
     assert findings(policy(), blocked)[code].endswith("drifts every node.")
 
@@ -119,15 +118,14 @@ def test_suggest_covers_drift_on_a_day_without_any(existing: list[Object]) -> No
 def test_two_expiries_do_not_leave_twenty_nodes_to_karpenter() -> None:
     urgent = [drifted(node(f"old-{n}", "90m")) for n in range(2)]
     after, text = follow([policy(), pool(), *urgent, *map(drifted, nodes(20, "300h"))])
-    assert HOLD in specs(after, "NodePool")["api"]["disruption"]["budgets"]
+    assert specs(after)["nightly"]["manageBudgets"] is True
     assert specs(after)["nightly"]["rotateDrifted"] is True
     assert "2 nodes will expire" in text
 
 
 def test_drift_is_covered_even_where_new_hours_are_refused() -> None:
     after, text = follow([policy(), pool(), *nodes(2, "50h")], "--days Sat")
-    assert specs(after)["nightly"] == policy(rotateDrifted=True)["spec"]
-    assert HOLD in specs(after, "NodePool")["api"]["disruption"]["budgets"]
+    assert specs(after)["nightly"] == policy(rotateDrifted=True, manageBudgets=True)["spec"]
     assert "Your flags are not applied" in text
 
 

@@ -51,7 +51,7 @@ def test_the_pause_lasts_until_the_last_evicted_pod_is_verified(
 @pytest.mark.parametrize(
     ("nodepool", "kept"),
     [
-        (pool(), [DEFAULT]),
+        (budgeted(DEFAULT), [DEFAULT]),
         (budgeted(), []),
         (budgeted(DEFAULT, DRIFT_BUDGET), [DEFAULT]),
         (budgeted({"nodes": "3"}, pause(9, "8h")), [{"nodes": "3"}, pause(9, "8h")]),
@@ -85,7 +85,9 @@ def test_no_pause_is_added_where_it_is_not_needed(objects: list[Object]) -> None
 
 
 def test_a_skipped_nodepool_gets_no_pause() -> None:
-    result = suggested(pool(), pool("db"), policy(**RECOMMENDED_SPEC), flags="--skip-pool db")
+    result = suggested(
+        budgeted(DEFAULT), pool("db"), policy(**RECOMMENDED_SPEC), flags="--skip-pool db"
+    )
     assert result["summary"]["dependsOnChangesTo"] == ["api"]
 
 
@@ -100,11 +102,10 @@ def test_a_pause_for_most_of_the_week_comes_with_a_note() -> None:
     assert "NodePool api will be paused for 6d5h20m a week" in str(result["notes"])
 
 
-def test_new_hours_get_a_new_pause_and_a_note_about_the_old_one() -> None:
+def test_new_hours_get_a_new_pause_in_the_place_of_the_old_one() -> None:
     nodepool = budgeted(DRIFT_BUDGET, pause(2, "2h20m"))
     result = suggested(nodepool, policy(**RECOMMENDED_SPEC), flags="--start 20:00 --end 22:00")
-    assert budgets_after(result, nodepool)[1:] == [pause(2, "2h20m"), pause(20, "3h20m")]
-    assert "for the old windows" in str(result["notes"])
+    assert budgets_after(result, nodepool)[1:] == [pause(20, "3h20m")]
 
 
 @pytest.mark.parametrize(

@@ -349,6 +349,9 @@ def test_check_accepts_the_strategy() -> None:
     # Only the pause of consolidation is longer, because a move can outlast the window by an hour.
     for old, new in (("1h47m", "2h20m"), ("47m", "1h20m"), ("12h29m", "16h20m")):
         surging = surging.replace(old, new)
+    # Only a way back relies on that pause.
+    assert [each["nodePool"] for each in checked.pop("unprotected")] == ["api"]
+    surging = surging.replace("Karpenter may", "The NodePool is not protected. Karpenter may")
     assert checked == json.loads(surging.replace("Surge", "MoveFirst"))
 
 
@@ -356,7 +359,7 @@ def test_suggest_keeps_the_strategy_and_raises_a_limit_instead() -> None:
     result = suggested(MOVE_FIRST, limited("api", 2, 0), *nodes(2, "100h"))
     assert settings(result) == [{}]
     patches = [each["patch"] for each in result["nodePoolChanges"]]
-    assert patches[1:] == [{"spec": {"limits": {"cpu": "12"}}}]
+    assert patches == [{"spec": {"limits": {"cpu": "12"}}}]
 
 
 def test_suggest_gives_a_static_pool_a_recreate_policy_of_its_own() -> None:

@@ -141,7 +141,7 @@ def test_the_cost_is_that_of_plan_before_and_after_all_changes(existing: list[Ob
         for each in (world + existing, with_changes(result, world) + result["policies"])
     )
     old, new = old["planned"] or old["karpenterAlone"], new["planned"]
-    assert result["nodePoolChanges"]
+    assert result["policies"][0]["spec"]["manageBudgets"]
     assert result["comparison"] == {"until": at("744h"), "withoutChanges": old, "suggested": new}
     said = prose(run("suggest", *world, *existing).stderr)
     assert f"Pod evictions {old['evictions']} {new['evictions']}" in said
@@ -199,7 +199,7 @@ def test_limits_decide_between_surge_recreate_and_a_higher_limit(
 ) -> None:
     result = suggested(limited("api", 2, room), *nodes(2, "100h"))
     assert ("strategy" in settings(result)[0], result["unsolved"]) == (recreate, [])
-    _, *patches = [each["patch"] for each in result["nodePoolChanges"] if each["required"]]
+    patches = [each["patch"] for each in result["nodePoolChanges"] if each["required"]]
     assert patches == ([{"spec": {"limits": {"cpu": str(limit)}}}] if limit else [])
 
 
@@ -363,7 +363,7 @@ def test_names_from_the_input_cannot_add_yaml_or_commands() -> None:
     done = run("suggest", pool(), pool("x\nkind: Secret\n'; id #", replicas=1))
     assert [each["kind"] for each in yaml.safe_load_all(done.output)] == ["RotationPolicy"] * 2
     commands = (line for line in done.stderr.splitlines() if "kubectl" in line)
-    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [7, 7, 6, 4, 8]
+    assert [len(shlex.split(each.removeprefix("#"))) for each in commands] == [6, 4, 8]
 
 
 def test_every_setting_survives_the_way_through_yaml() -> None:

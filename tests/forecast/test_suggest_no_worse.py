@@ -94,7 +94,7 @@ def test_hours_that_are_worse_are_refused_for_the_pool_that_they_harm() -> None:
     after, said = follow(world, "--days Sat")
     assert "not applied to NodePool api. With your flags, 2 more nodes would expire by" in said
     assert governing(*after) == {"api": "nightly", "web": "suggested"}
-    assert specs(after)["nightly"] == policy(rotateDrifted=True)["spec"]
+    assert specs(after)["nightly"] == policy(rotateDrifted=True, manageBudgets=True)["spec"]
     assert run("suggest --days Sat", *world).exit_code == 1
 
 
@@ -127,8 +127,9 @@ def test_conflicting_policies_pass_on_their_exclusions() -> None:
 def test_drifted_nodes_get_rotate_drifted_and_the_budget(own: list[Object] | None) -> None:
     made = pool(disruption={"budgets": own}) if own else pool()
     after, said = follow([policy(), made, *map(drifted, nodes(2, "300h"))])
-    budgets = specs(after, "NodePool")["api"]["disruption"]["budgets"]
-    assert budgets == [*(own or [{"nodes": "10%"}]), HOLD]
+    budgets = specs(after, "NodePool")["api"].get("disruption", {}).get("budgets")
+    assert budgets == (own and [*own, HOLD])
+    assert specs(after)["nightly"].get("manageBudgets", False) == (own is None)
     assert "2 Drifted nodes outside the maintenance windows" in said
     assert len(planned(*after)["rotations"]) == 2
     assert follow(after)[0] == after
@@ -164,6 +165,7 @@ def test_labels_annotations_and_disabled_sections_are_kept() -> None:
         jobs={"enabled": False, "closeBefore": "5h"},
         prePull={"enabled": False, "timeout": "7m"},
         rotateDrifted=True,
+        manageBudgets=True,
     )
     old["metadata"] |= {"labels": {"team": "x"}, "annotations": {"wave": "2"}}
     applied = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}

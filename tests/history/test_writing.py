@@ -20,6 +20,8 @@ from tests.scenarios.policies import closed_window
 
 ONE_NODE = Shape(stateful=0, stateless=1)
 
+HEARTBEAT = ("PATCH", "/apis/noderotation.io/v1alpha1/rotationpolicies/api/status")
+
 
 @contextmanager
 def governed(
@@ -45,7 +47,7 @@ def outcomes(stage: HistoryStage) -> list[str]:
     return [record["outcome"] for record in stage.records("api")]
 
 
-def test_a_rotation_is_recorded_and_the_idle_replicas_then_make_no_call() -> None:
+def test_a_rotation_is_recorded_and_the_idle_replicas_then_write_only_the_heartbeat() -> None:
     with governed() as (stage, driver):
         old = rotate_one(driver)
         new = driver.world.claim(driver.world.claims()[0])
@@ -65,7 +67,7 @@ def test_a_rotation_is_recorded_and_the_idle_replicas_then_make_no_call() -> Non
         stage.pause(300)
         stage.calls.clear()
         stage.pause(1800)
-        assert stage.calls == []
+        assert stage.calls == [HEARTBEAT] * 30
         stage.restart(gracefully=True)
         stage.pause(120)
         stage.restart(gracefully=True)
@@ -243,7 +245,11 @@ def test_a_rotation_that_an_older_release_drained_gets_a_record() -> None:
         driver.deleted()
         stage.go_down()
         stage.pause(120)
-        assert not [call for call in stage.calls if "noderotation.io/v1alpha1/" in call[1]]
+        assert not [
+            call
+            for call in stage.calls
+            if "noderotation.io/v1alpha1/" in call[1] and call != HEARTBEAT
+        ]
         stage.environment["NODEROTATION_HISTORY"] = "true"
         stage.come_back(killed=True)
         driver.finish()

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from hooks.protocol.disruption import parse_disruption
 from simulator.verdict.queries import anchors, is_ready
 from tests.e2e.api import Api
 from tests.e2e.control_plane import ControlPlane
@@ -33,6 +34,8 @@ from tests.support.waiting import wait_until
 PAGE = "docs/install.md"
 POOL = "api"
 CANARY_SOAK = 300.0
+LEASE = 240.0
+"""The seconds for which drift stays blocked after the uninstall, instead of a week."""
 
 
 @pytest.fixture
@@ -76,8 +79,11 @@ def claims(api: Api) -> set[str]:
 
 
 def generations(api: Api) -> list[int]:
-    objects = (*api.find("NodePool"), *api.find("RotationPolicy"))
-    return [each["metadata"]["generation"] for each in objects]
+    return [each["metadata"]["generation"] for each in api.find("RotationPolicy")]
+
+
+def purposes(api: Api) -> list[str]:
+    return [each.purpose for each in parse_disruption(api.get("NodePool", POOL)).own]
 
 
 def test_three_commands_a_rotation_and_the_removal(
@@ -101,6 +107,7 @@ def test_three_commands_a_rotation_and_the_removal(
     run(f"make push BUILDER=buildah ARCH={architecture} ARGS=--tls-verify=false")
     mirrors = f"--set placeholderImage={registry.fast}/pause:1"
     mirrors += f",metacontroller.image={push_metacontroller(registry)}"
+    mirrors += f",env.NODEROTATION_BUDGET_LEASE={LEASE:.0f}s"
     assert run(f"{install} {mirrors}").startswith("NAME: noderotation"), "Helm prints no warning"
 
     suggest = suggest.replace("Europe/Berlin", zone_at(NOON)) + " --yes"
@@ -110,6 +117,7 @@ def test_three_commands_a_rotation_and_the_removal(
     applied = generations(api)
     run(suggest)
     assert generations(api) == applied
+    assert purposes(api) == ["drift", "windows"]
 
     old = claims(api)
     (rotate,) = blocks(PAGE, "sh", "See a rotation now")
@@ -117,13 +125,15 @@ def test_three_commands_a_rotation_and_the_removal(
 
     def is_rotated() -> bool:
         assert hosts(api), "the app always has a Ready Pod"
+        if len(claims(api)) > 1:
+            assert "pause" in purposes(api), "consolidation is paused beside the successor"
         return claims(api).isdisjoint(old) and not anchors(api.get("NodePool", POOL))
 
     wait_until("the node is rotated", is_rotated, CANARY_SOAK + PATIENCE)
     assert (
         "noderotation.io/last-rotation-at" in api.get("NodePool", POOL)["metadata"]["annotations"]
     )
-    run("noderotation status")
+    assert "not " not in run("noderotation status").partition("POOL")[0]
 
     drifted = claims(api)
     api.patch("NodePool", POOL, {"spec": {"template": {"metadata": {"labels": {"new": "yes"}}}}})
@@ -131,9 +141,15 @@ def test_three_commands_a_rotation_and_the_removal(
     uninstall, sweep = blocks(PAGE, "sh", "Remove")[0].splitlines()
     run(uninstall)
     assert claims(api) == drifted
+    # Without any further command, the drift block runs out.
+    wait_until(
+        "Karpenter replaces the node",
+        lambda: claims(api).isdisjoint(drifted),
+        LEASE + 60 + PATIENCE,
+    )
+    assert "noderotation is not running" in run("noderotation status").splitlines()[0]
     run(sweep)
     assert api.get("NodePool", POOL)["spec"]["disruption"]["budgets"] == budgets
-    wait_until("Karpenter replaces the node", lambda: claims(api).isdisjoint(drifted), PATIENCE)
     wait_until("the app runs again", lambda: bool(hosts(api)), PATIENCE)
     assert (
         run("kubectl get decoratorcontrollers,compositecontrollers,statefulsets -A -o name") == ""

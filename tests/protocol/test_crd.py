@@ -340,6 +340,7 @@ def test_the_status_has_the_fields_that_the_docs_name() -> None:
     assert sorted(status) == [
         "conditions",
         "heldBy",
+        "lastSyncAt",
         "matchedNodePools",
         "nextWindow",
         "observedGeneration",

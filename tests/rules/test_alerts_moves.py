@@ -151,6 +151,22 @@ def test_a_return_fires_only_its_own_alert_and_hides_no_other_failure(
     judged(tmp_path, story, quiet | {142: [WARNING, FAILED]})
 
 
+def test_a_nodepool_that_stays_unprotected_fires_a_warning(tmp_path: Path) -> None:
+    story, *_ = begun()
+    shown(story, replace(AT_REST, unprotected=True))
+    story.minutes(20)
+    shown(story, AT_REST)
+    story.minutes(2)
+    not_protected = Fired(
+        "NodeRotationNotProtected",
+        "NodePool api is not protected.",
+        "NodePool api lacks disruption budgets that its RotationPolicy relies on. Karpenter can replace"
+        " Drifted nodes at any hour, or consolidate nodes during a rotation. To see why, and what to do, run"
+        " `noderotation status api`.",
+    )
+    judged(tmp_path, story, {44: [], 45: [not_protected], 50: []})
+
+
 def test_a_permission_that_stays_missing_fires_a_warning(tmp_path: Path) -> None:
     story, *_ = begun()
     shown(story, replace(AT_REST, move_not_permitted=True), Reason.MOVE_NOT_PERMITTED)

@@ -13,11 +13,9 @@ NO_DRIFT: Object = {"nodes": "0", "reasons": ["Drifted"]}
 
 def default_disruption(*budgets: Object) -> Object:
     """Return Karpenter's default ``spec.disruption``, with these additional disruption budgets."""
-    return {
-        "consolidationPolicy": "WhenEmptyOrUnderutilized",
-        "consolidateAfter": "0s",
-        "budgets": [{"nodes": "10%"}, *budgets],
-    }
+    settings: Object = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "0s"}
+    # A manifest that lists budgets would keep the hook server from adding its own.
+    return settings | {"budgets": [{"nodes": "10%"}, *budgets]} if budgets else settings
 
 
 def consolidation_pause(now: datetime) -> Object:

@@ -16,7 +16,7 @@ def furnish(plane: ControlPlane, nodes: int, name: str = POOL, **template: objec
     world = World(plane.api, name, stateful=nodes, stateless=0)
     pool, workloads = manifests.node_pool(name, world.shape), manifests.workloads(name, world.shape)
     pool = merged(pool, {"spec": {"template": {"spec": template}}})
-    pool["spec"]["disruption"]["budgets"] = [{"nodes": "10%"}]
+    del pool["spec"]["disruption"]["budgets"]
     # The servers keep off the pool: their processes here wouldn't survive a drain as two replicas do.
     pool["spec"]["template"]["spec"]["taints"] = [{"key": POOL, "effect": "NoSchedule"}]
     for one in workloads:

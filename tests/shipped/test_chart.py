@@ -32,6 +32,7 @@ EVERYTHING: dict[str, Any] = {
     "drain": {**ON, "flowSchema": True},
     "monitoring": ON,
     "moveFirst": ON,
+    "manageBudgets": ON,
     "policies": {"api": {"nodePoolSelector": {}, "maintenanceWindows": []}},
 }
 
@@ -57,6 +58,7 @@ def render(shell: Shell, values: dict[str, Any], chart: str = CHART) -> dict[str
         ("", {}),
         ("monitoring", {"monitoring": ON}),
         ("move-first", {"moveFirst": ON}),
+        ("manage-budgets", {"manageBudgets": ON}),
         ("recommended", {"recommended": True, "drain": {}}),
         ("drain-cert-manager drain-flowschema", {"drain": {**ON, "flowSchema": True}}),
         ("drain-own-certificates", {"drain": {**ON, "certificate": "own", "caBundle": PEM}}),
@@ -487,7 +489,7 @@ def test_bad_values_are_refused(shell: Shell, values: dict[str, Any], said: str)
 
 def test_recommended_stands_for_three_values(shell: Shell) -> None:
     fixed = {"token": {"create": False}}
-    parts = {"moveFirst": ON, "drain": {**ON, "protectLastReplica": True}}
+    parts = {"moveFirst": ON, "manageBudgets": ON, "drain": {**ON, "protectLastReplica": True}}
     assert render(shell, fixed | {"recommended": True}) == render(shell, fixed | parts)
 
 

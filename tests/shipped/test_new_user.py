@@ -11,7 +11,7 @@ import yaml
 
 from hooks.drain.consequences import PROBE_ANSWER
 from hooks.names import PROBE_POD
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
+from hooks.protocol.karpenter import parse_nodepool
 from simulator.verdict.queries import ANCHOR, annotation
 from tests.e2e.control_plane import ControlPlane
 from tests.e2e.programs import aws_provider_source, source
@@ -71,13 +71,11 @@ class Trial:
         """Configure the NodePool by hand, and verify the disruption budgets."""
         self.world.await_settled()
         budgets = self.world.pool()["spec"]["disruption"]["budgets"]
-        self.user.follow(KUSTOMIZE, "Block Karpenter's drift")
         self.user.follow(KUSTOMIZE, "Write a policy")
-        assert self.world.pool()["spec"]["disruption"]["budgets"] == [*budgets, DRIFT_BUDGET]
-        self.user.follow(KUSTOMIZE, "Pause consolidation")
-        assert self.world.pool()["spec"]["disruption"]["budgets"][-1]["reasons"] == [
-            "Underutilized"
-        ]
+        wait_until(
+            "drift is blocked", lambda: parse_nodepool(self.world.pool()).drift_is_held, LONGEST
+        )
+        assert list(parse_nodepool(self.world.pool()).disruption.of_user) == budgets
 
     def begin(self) -> str:
         """Start a rotation that waits for its successor; returns its NodeClaim."""
@@ -249,6 +247,7 @@ def test_by_kustomize_a_rotation_is_begun_and_stopped(trial: Trial) -> None:
     user = trial.user
     user.follow(KUSTOMIZE, "With kustomize")
     user.follow(KUSTOMIZE, "Allowing evictions")
+    user.follow(KUSTOMIZE, "Allowing patches of NodePools")
     user.follow(PRODUCTION, "Does it work?")
     trial.configure()
     old = trial.begin()

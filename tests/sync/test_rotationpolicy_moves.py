@@ -29,7 +29,10 @@ def status(
     policy = {"metadata": {"name": "nightly", "generation": 1}, "spec": spec}
     pool = {
         "metadata": {"name": "api", "uid": "uid", "annotations": annotations},
-        "spec": {"template": {"spec": {"expireAfter": "720h"}}},
+        "spec": {
+            "template": {"spec": {"expireAfter": "720h"}},
+            "disruption": {"consolidationPolicy": "WhenEmpty"},
+        },
     }
     related = {names.ROTATIONPOLICY_GROUP: {"nightly": policy}, names.NODEPOOL_GROUP: {"api": pool}}
     found = answer({"parent": {**policy, "status": shown}, "related": related}, at)["status"]

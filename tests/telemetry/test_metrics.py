@@ -66,6 +66,7 @@ WHOLE = PoolGauges(
     halt_urgent=True,
     soaking_moves=1,
     move_not_permitted=True,
+    unprotected=True,
     drift_loop=True,
     pre_pull=True,
     ahead=6,
@@ -181,6 +182,7 @@ def test_each_gauge_has_its_figure() -> None:
         "noderotation_max_age_seconds": 10800,
         "noderotation_soaking_moves": 1,
         "noderotation_move_not_permitted": 1,
+        "noderotation_unprotected": 1,
         "noderotation_long_hold": 1,
         "noderotation_halt_urgent": 1,
     }

@@ -59,7 +59,8 @@ NEIGHBOURS = cluster_of(
 def test_a_healthy_neighbour_stays_while_the_moved_pods_cannot_pull_their_images(
     pauses: bool,
 ) -> None:
-    run = play(replace(NEIGHBOURS, pauses_consolidation=pauses))
+    features = NEIGHBOURS.features | {"manageBudgets": pauses}
+    run = play(replace(NEIGHBOURS, features=features, pauses_consolidation=pauses))
     assert run.moves[0].returned
     assert_no_problems(breaches(run, run))
     assert measure(run)[OUTAGE] == 0

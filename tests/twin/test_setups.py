@@ -116,7 +116,7 @@ def test_a_loop_of_consolidations_ends_after_three_attempts() -> None:
 @pytest.mark.parametrize(
     ("setup", "pauses", "expected"),
     [
-        (Setup.NODEROTATION, True, [("0 1 * * wed,sat", "5h20m")]),
+        (Setup.NODEROTATION, True, [("0 1 * * wed,sat", "5h20m0s")]),
         (Setup.NODEROTATION, False, []),
         (Setup.ALONE, True, []),
         (Setup.TUNED, True, []),
@@ -127,8 +127,9 @@ def test_only_the_run_with_noderotation_pauses_consolidation(
 ) -> None:
     cluster = Variant(recommended=True).applied_to(Cluster(singles(1), duration=DAY))
     cluster = replace(cluster.with_default_consolidation(), pauses_consolidation=pauses)
+    cluster = replace(cluster, features=cluster.features | {"manageBudgets": pauses})
     (life,) = play(cluster, setup).lives("NodePool")
-    budgets = life[0].obj["spec"]["disruption"]["budgets"]
+    budgets = life[-1].obj["spec"]["disruption"]["budgets"]
     found = [each for each in budgets if each.get("reasons") == ["Underutilized"]]
     assert [(each["schedule"], each["duration"]) for each in found] == expected
 

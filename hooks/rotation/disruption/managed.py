@@ -49,6 +49,7 @@ class Obstacle(StrEnum):
     BUILT_IN = "BuiltInNodePool"
     LISTED = "BudgetsInManifest"
     NOT_MANAGED = "BudgetsNotManaged"
+    NO_POLICY = "NoValidPolicy"
     DRY_RUN = "DryRun"
     REMOVED = "BudgetsRemoved"
     # The hook server still writes what it can in spite of the following.

@@ -1,18 +1,24 @@
 """Says whether a NodePool's disruption budgets keep Karpenter away from its rotations, and if not, why.
 
-The commands, the RotationPolicy's status and the alert all use :func:`protection_gap`.
+The commands, the RotationPolicy's status and the alert all use :func:`protection_gaps`.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET, active_until, blocks_drift
+from hooks.rotation.disruption.budgets import (
+    DRIFT_BUDGET,
+    active_until,
+    blocks_drift,
+    drift_budgets_of,
+    pauses_consolidation,
+)
 from hooks.rotation.disruption.consolidation_pause import can_pause, consolidation_pause
 from hooks.rotation.disruption.managed import (
     Obstacle,
@@ -21,10 +27,11 @@ from hooks.rotation.disruption.managed import (
     why_not_rotated,
 )
 from hooks.rotation.model.codes import Finding, ObjectCode, warning
-from hooks.rotation.model.disruption import AKS, MANIFEST, MAX_BUDGETS, BudgetPurpose
+from hooks.rotation.model.disruption import AKS, MANIFEST, MAX_BUDGETS, BudgetPurpose, Disruption
+from hooks.rotation.model.durations import SECOND, format_timestamp
 from hooks.rotation.model.nodepool import Pool
-from hooks.rotation.model.policy import Policy
-from hooks.rotation.policy.governance import resolve_governance
+from hooks.rotation.model.policy import InvalidPolicy, Policy
+from hooks.rotation.policy.governance import GovernanceKind, resolve_governance
 
 PERMISSION_MISSING: Final = "The hook server lacks the permission to patch NodePools."
 _GRANT: Final = (
@@ -41,6 +48,10 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
     Obstacle.NOT_MANAGED: (
         "Disruption budgets are missing.",
         "Set manageBudgets: true in RotationPolicy {policy}, or add these to the existing budgets:",
+    ),
+    Obstacle.NO_POLICY: (
+        "No disruption budgets are written while the RotationPolicy is invalid or conflicts with another.",
+        "Run `noderotation check`, and correct the policy.",
     ),
     Obstacle.DRY_RUN: (
         "RotationPolicy {policy} is a dry run, so noderotation writes no disruption budgets.",
@@ -79,13 +90,18 @@ class Gap:
     """A sentence. If there are ``budgets``, it ends with a colon."""
     budgets: tuple[Mapping[str, object], ...] = ()
     """The disruption budgets that the user can add to the NodePool's manifest."""
+    drift_from: datetime | None = None
+    """When the drift block runs out, if it is still active."""
 
     @property
     def cause(self) -> str:
         """The risk, and why it exists."""
         risks = []
         if self.drift:
-            risks.append("replace Drifted nodes at any hour")
+            later = (
+                "" if self.drift_from is None else f" from {format_timestamp(self.drift_from)} on"
+            )
+            risks.append(f"replace Drifted nodes at any hour{later}")
         if self.consolidation:
             risks.append("consolidate nodes during a rotation")
         return f"Karpenter can {' and '.join(risks)}. {self.why}"
@@ -119,21 +135,55 @@ def protection_gap(pool: Pool, policy: Policy | None, now: datetime) -> Gap | No
         return None
     drift = policy.rotate_drifted and not _is_drift_blocked(pool, obstacle, now)
     pauses = _missing_pauses(pool, policy, obstacle, now)
-    if not drift and not pauses:
+    consolidation = bool(pauses) or (obstacle is Obstacle.REFUSED and _lacks_its_pause(pool, now))
+    if not drift and not consolidation:
         return None
     if obstacle is None:
         obstacle = Obstacle.NOT_WRITTEN if has_room else Obstacle.NO_ROOM
     why, advice = _explain(obstacle, pool, policy, now)
     budgets = (DRIFT_BUDGET, *pauses) if drift else pauses
-    return Gap(obstacle, drift, bool(pauses), why, advice, budgets if advice.endswith(":") else ())
+    if not advice.endswith(":"):
+        budgets = ()
+    elif not budgets:
+        advice = f"{advice.partition(', or ')[0]}."
+    return Gap(obstacle, drift, consolidation, why, advice, budgets, block_end(pool, now))
+
+
+def _lacks_its_pause(pool: Pool, now: datetime) -> bool:
+    """Return whether Karpenter can consolidate in spite of a user's pause or an urgent rotation."""
+    is_wanted = pool.is_frozen(now) or pool.urgent_until(now) is not None
+    is_paused = pauses_consolidation(pool.disruption, now, now + SECOND)
+    return is_wanted and can_pause(pool) and not is_paused
 
 
 def protection_gaps(pools: Iterable[Pool], policies: Policies, now: datetime) -> dict[str, Gap]:
     """Return the gap of each NodePool that is not protected, by name."""
-    found = (
-        (p, protection_gap(p, resolve_governance(policies, p.labels).policy, now)) for p in pools
+    gaps = {}
+    for pool in pools:
+        governance = resolve_governance(policies, pool.labels)
+        if governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID}:
+            rivals = [each for each in policies if each.name in governance.names]
+            gap = _gap_without_policy(pool, rivals, now)
+        else:
+            gap = protection_gap(pool, governance.policy, now)
+        if gap is not None:
+            gaps[pool.name] = gap
+    return gaps
+
+
+def _gap_without_policy(
+    pool: Pool, selecting: Sequence[Policy | InvalidPolicy], now: datetime
+) -> Gap | None:
+    """Return the gap of a NodePool whose policies are invalid or conflict, if they were to block drift."""
+    was_blocked = any(each.purpose is BudgetPurpose.DRIFT for each in pool.disruption.recorded)
+    is_meant = was_blocked or any(isinstance(e, Policy) and e.rotate_drifted for e in selecting)
+    if pool.deleting or not is_meant or _is_drift_blocked(pool, Obstacle.NO_POLICY, now):
+        return None
+    why, advice = _TEXTS[Obstacle.NO_POLICY]
+    end = block_end(pool, now)
+    return Gap(
+        Obstacle.NO_POLICY, drift=True, consolidation=False, why=why, advice=advice, drift_from=end
     )
-    return {pool.name: gap for pool, gap in found if gap is not None}
 
 
 def holds_back_consolidation(pool: Pool, policy: Policy | None, now: datetime) -> bool:
@@ -176,11 +226,16 @@ def _obstacle(pool: Pool, policy: Policy, now: datetime) -> Obstacle | None:
 
 
 def _is_drift_blocked(pool: Pool, obstacle: Obstacle | None, now: datetime) -> bool:
-    if any(map(blocks_drift, pool.disruption.of_user)):
-        return True
     # A block that is no longer renewed does not count, so that the user learns of it before it runs out.
+    if obstacle is None and block_end(pool, now) is not None:
+        return True
+    return drift_budgets_of(replace(pool.disruption, budgets=pool.disruption.of_user)).always_block
+
+
+def block_end(pool: Pool, now: datetime) -> datetime | None:
+    """Return when the hook server's drift block runs out, or None if the NodePool has no active one."""
     own = pool.disruption.own_for(BudgetPurpose.DRIFT)
-    return obstacle is None and own is not None and active_until(own.manifest, now) is not None
+    return None if own is None else active_until(own.manifest, now)
 
 
 def _missing_pauses(
@@ -208,7 +263,7 @@ def _explain(obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime) -> t
     """Return a sentence with the cause, and one with the advice."""
     disruption = pool.disruption
     if obstacle is Obstacle.LISTED:
-        return _explain_listed(disruption.listed_by, policy)
+        return _explain_listed(disruption, policy)
     if obstacle is Obstacle.REFUSED:
         allow = "Allow the hook server to change spec.disruption.budgets, or add these yourself:"
         is_by_rbac = disruption.refusal == PERMISSION_MISSING
@@ -222,11 +277,15 @@ def _explain(obstacle: Obstacle, pool: Pool, policy: Policy, now: datetime) -> t
     return why.format_map(values), advice.format_map(values)
 
 
-def _explain_listed(tool: str, policy: Policy) -> tuple[str, str]:
+def _explain_listed(disruption: Disruption, policy: Policy) -> tuple[str, str]:
+    tool = disruption.listed_by
     if tool == AKS:
         return "AKS applies this NodePool, and sets its disruption budgets.", _OWN_NODEPOOL
     manifest = "The manifest" if tool == MANIFEST else f"The manifest that {tool} applies"
     why = f"{manifest} lists spec.disruption.budgets, so noderotation does not change them."
+    # Removing the list would unblock drift for as long as the hook server has not added its own block.
+    if any(map(blocks_drift, disruption.of_user)):
+        return why, "Add these to its list:"
     setting = "" if policy.manage_budgets else f" and set manageBudgets: true in {policy.name}"
     return why, f"Remove budgets from the manifest{setting}, or add these to its list:"
 
@@ -241,8 +300,8 @@ def refusal_message(message: str, *, is_by_rbac: bool) -> str:
 def refusal_changes(pool: Pool, refusal: str) -> dict[str, str | None]:
     """Return the change that brings ``budgets-refused`` up to date. An empty ``refusal`` removes it."""
     stored = pool.disruption.refusal
-    # Each write causes a sync, and some webhooks put a request ID into each of their messages.
-    if stored.partition(":")[0] == refusal.partition(":")[0]:
+    # Each write causes a sync, and some webhooks put a request ID after their name in each message.
+    if stored.split(":")[:2] == refusal.split(":")[:2]:
         return {}
     return {names.BUDGETS_REFUSED: refusal or None}
 

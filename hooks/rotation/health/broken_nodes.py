@@ -150,8 +150,8 @@ class NodeExaminer:
 
         A dead Pod's replacement can land on another bad node, and the first change may be no cure.
         """
-        repairs = self._obs.pool.repairs
-        if repairs is None or not repairs.is_open(self._now):
+        repairs = self._obs.pool.open_repairs(self._now)
+        if repairs is None:
             return False
         if failure.began < repairs.since - HALF_A_DAY or self._is_in_a_release(failure):
             return False

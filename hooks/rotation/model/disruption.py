@@ -16,6 +16,8 @@ MAX_BUDGETS: Final = 50
 DEFAULT_NODES: Final = "10%"
 DEFAULT_BUDGETS: Final[tuple[object, ...]] = ({"nodes": DEFAULT_NODES},)
 """The disruption budgets that Karpenter's CRD gives to a NodePool that lists none."""
+OWN_SPELLING: Final = "m0s"
+"""How the duration of each of noderotation's entries ends."""
 MANIFEST: Final = "manifest"
 """The value of ``Disruption.listed_by`` if the tool that applies the NodePool's manifest is not known."""
 AKS: Final = "AKS"
@@ -86,7 +88,7 @@ class Disruption:
         """The entries that noderotation has added. A damaged record has none, so that none is removed."""
         if not isinstance(self.managed, ManagedBudgets):
             return ()
-        return tuple(each for each in self.managed.entries if each.duration.endswith("m0s"))
+        return tuple(each for each in self.managed.entries if each.duration.endswith(OWN_SPELLING))
 
     @property
     def own(self) -> tuple[OwnBudget, ...]:

@@ -164,6 +164,11 @@ class Pool:
             return broken | {self.failures.trial}
         return broken
 
+    def open_repairs(self, now: datetime) -> Repairs | None:
+        """Return the hook server's own request while it lasts, even if all its nodes are replaced."""
+        repairs = self.repairs
+        return repairs if repairs is not None and repairs.is_open(now) else None
+
     def urgent_until(self, now: datetime) -> datetime | None:
         """Return when the last open request ends, or None if no node may be rotated outside the windows."""
         ends = (each.until for each in self.requests if each.claims and each.is_open(now))

@@ -13,7 +13,7 @@ from operator import attrgetter
 from typing import Final
 
 from hooks.rotation.context import View
-from hooks.rotation.disruption.protection import protection_gap
+from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.decision import Decision, PoolGauges, Trouble, Urgency
 from hooks.rotation.model.durations import SECOND, ZERO, elapsed
 from hooks.rotation.model.holds import Hold
@@ -76,6 +76,7 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         closed_nodes=sum(node.closed for node in view.obs.nodes),
         conflict=view.governance.kind in {GovernanceKind.CONFLICT, GovernanceKind.INVALID},
         freeze_until=pool.freeze if pool.is_frozen(view.now) else None,
+        unprotected=_is_unprotected(view),
         drain_stuck=decision.reason is Reason.DRAIN_STUCK,
         retry_count=max(
             (claim.retry_count for claim in claims if isinstance(claim.retry_count, int)), default=0
@@ -118,13 +119,18 @@ def compute_gauges(view: View, decision: Decision, short_lead_claims: list[Claim
         halt=halt_of(pool, policy),
         halt_urgent=is_halt_urgent(view),
         move_not_permitted=policy.move_first and bool(pool.move_problem),
-        unprotected=not policy.dry_run and protection_gap(pool, policy, now) is not None,
         pre_pull=policy.pre_pull is not None,
         drift_loop=policy.rotate_drifted and has_drift_loop(pool),
         ahead=ahead,
         long_hold=pool.hold is not None
         and _is_long(pool.hold, governed.situation.timetable.calendar, now),
     )
+
+
+def _is_unprotected(view: View) -> bool:
+    policy = view.governance.policy
+    is_dry_run = policy is not None and policy.dry_run
+    return not is_dry_run and bool(protection_gaps([view.pool], view.obs.policies, view.now))
 
 
 def _present_for_alerts(view: View, troubles: Sequence[Trouble]) -> Present | None:

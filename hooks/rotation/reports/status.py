@@ -162,7 +162,9 @@ def status_of(
         held_by=tuple(sorted({hold.word for hold in holds})),
         halted=compute_halted_condition(policy_standing, troubles.get(HALTED), now),
         returned=compute_returned_condition(policy_standing, troubles.get(RETURNED), now),
-        unprotected=compute_unprotected_condition(policy_standing, troubles.get(UNPROTECTED), now),
+        unprotected=compute_unprotected_condition(
+            policy_standing, policies, troubles.get(UNPROTECTED), now
+        ),
         resync_after=MAX_RESYNC_DELAY
         if next_change is None
         else min(next_change - now, MAX_RESYNC_DELAY),

@@ -11,7 +11,8 @@ from datetime import datetime
 from typing import Final
 
 from hooks import names
-from hooks.rotation.disruption.protection import protection_gap
+from hooks.rotation.disruption.managed import Policies
+from hooks.rotation.disruption.protection import protection_gaps
 from hooks.rotation.model.durations import NEVER, format_timestamp
 from hooks.rotation.model.name_lists import format_name_list
 from hooks.rotation.model.nodepool import Pool
@@ -81,16 +82,14 @@ def compute_returned_condition(
 
 
 def compute_unprotected_condition(
-    standing: SelectedPools, shown: PreviousCondition | None, now: datetime
+    standing: SelectedPools, policies: Policies, shown: PreviousCondition | None, now: datetime
 ) -> TroubleCondition | None:
     """Return the Unprotected condition, or None if every NodePool has the budgets that the policy needs.
 
     ``shown`` is the previous Unprotected condition, if any. The reason is that of the first NodePool.
     """
-    policy = standing.policy
-    if not isinstance(policy, Policy):
-        return None
-    gaps = {p.name: gap for p in standing.governed if (gap := protection_gap(p, policy, now))}
+    contested = (pool for pool, _ in standing.contested)
+    gaps = protection_gaps((*standing.governed, *contested), policies, now)
     if not gaps:
         return None
     reason = next(iter(gaps.values())).obstacle.value

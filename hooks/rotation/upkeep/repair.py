@@ -56,8 +56,8 @@ def current_repairs(view: View, selected: str = "", *, searches: bool = True) ->
         return stored if view.governance.names else None
     wanted = _wanted(view, policy, selected, searches=searches)
     # The request lasts for its whole time. Further nodes can break, and a return waits for its end.
-    if wanted is None and stored is not None and stored.is_open(view.now):
-        return replace(stored, claims=frozenset(), broken=frozenset())
+    if wanted is None and (lasting := view.pool.open_repairs(view.now)) is not None:
+        return replace(lasting, claims=frozenset(), broken=frozenset())
     return wanted
 
 
@@ -154,7 +154,7 @@ def _to_examine(
     """Return a bounded number of the nodes that are ``known`` to be broken, and of the suspect ``others``."""
     # A Pod that has failed before the change has had its time by then. Later, only an incident causes a look.
     span = add_clamped(view.now, -RECENT - policy.safety.recovery_timeout)
-    if view.pool.repairs is not None and view.pool.repairs.is_open(view.now):
+    if view.pool.open_repairs(view.now) is not None:
         span = ALWAYS
     suspects = []
     fresh = []

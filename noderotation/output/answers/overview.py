@@ -266,6 +266,9 @@ def _unprotected(report: Report) -> Items:
         f"{subject} {gap.why} See `noderotation status`."
         for subject, gap in gap_groups(report.gaps)
     ]
+    # A missing pause of consolidation must not push the advice on the worst finding off the screen.
+    if not any(gap.drift for gap in report.gaps.values()):
+        return Items("finding", rows, wanted=2)
     return Items("finding", rows, required=1, is_urgent=True)
 
 

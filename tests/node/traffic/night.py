@@ -15,7 +15,6 @@ from tests.node.traffic.results import Arm
 from tests.scenarios.manifests import NAMESPACE, Shape, node_class, node_pool
 from tests.scenarios.recommended import (
     NO_DRIFT,
-    consolidation_pause,
     default_disruption,
     recommended_policy,
 )
@@ -143,11 +142,7 @@ class Night:
         )
 
     def _node_pool(self, name: str) -> Object:
-        budgets = []
-        if self._arm is not Arm.DRIFT:
-            budgets.append(NO_DRIFT)
-        if self._arm.is_noderotation:
-            budgets.append(consolidation_pause(datetime.now(UTC)))
+        budgets = [] if self._arm is Arm.DRIFT or self._arm.is_noderotation else [NO_DRIFT]
         pool = node_pool(name, SHAPE)
         pool["spec"]["disruption"] = default_disruption(*budgets)
         # The policy selects both NodePools.

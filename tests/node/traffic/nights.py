@@ -44,6 +44,7 @@ CELLS = [
 def chart_values() -> Sequence[str]:
     return (
         "moveFirst.enabled=true",
+        "manageBudgets.enabled=true",
         "drain.enabled=true",
         "drain.protectLastReplica=true",
         "drain.certificate=generated",

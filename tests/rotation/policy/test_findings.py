@@ -932,7 +932,7 @@ def test_a_very_long_deregistration_gets_a_warning(minutes: int, *, warns: bool)
     ("is_held", "ending"),
     [
         (True, "template. A template change drifts every node."),
-        (False, 'budget {nodes: "0", reasons: [Drifted]} and set rotateDrifted.'),
+        (False, "with rotateDrifted and manageBudgets."),
     ],
 )
 def test_advice_about_the_template_warns_about_drift(*, is_held: bool, ending: str) -> None:

@@ -323,7 +323,8 @@ def test_the_step_for_a_policy(rules: Object, words: str) -> None:
 
 def test_a_quiet_pool_has_no_opening() -> None:
     assert present(WATCHED, NEW, deployment("web"), web("new")).is_quiet
-    assert run("status", RULES, pool(), PINNED, web("a")).stdout.startswith("POOL")
+    calm = pool(disruption={"consolidationPolicy": "WhenEmpty"})
+    assert run("status", RULES, calm, PINNED, web("a")).stdout.startswith("POOL")
 
 
 def test_of_several_pools_the_one_with_an_outage_has_the_next_step() -> None:

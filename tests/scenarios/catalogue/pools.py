@@ -85,7 +85,7 @@ def an_idle_pool(stage: Stage) -> None:
 
 
 def idles(driver: RotationDriver, seconds: float) -> None:
-    """Let time go by, and see that the hook server writes nothing and nothing of the pool changes.
+    """Let time go by, and see that the hook server writes only its heartbeat, and the pool stays as it is.
 
     Whatever it writes counts, so it has no other pools: an Event's name doesn't tell whom it is about.
     """
@@ -93,7 +93,9 @@ def idles(driver: RotationDriver, seconds: float) -> None:
     writes = [Rule(method, ".*", times=sys.maxsize) for method in ("POST", "PATCH", "DELETE")]
     with driver.stage.intercept(*writes):
         driver.stage.pause(seconds)
-    assert [hit for one in writes for hit in one.hits] == []
+    hits = [hit for one in writes for hit in one.hits]
+    assert [hit for hit in hits if "/status/lastSyncAt" not in hit.body] == []
+    assert len(hits) <= seconds / 60 + 1
     assert _state(driver) == before
 
 
@@ -113,10 +115,15 @@ def _state(driver: RotationDriver) -> list[Object]:
     Their own status is written again and again by whoever keeps them alive. The policy's is ours.
     """
     api, selector = driver.stage.api, f"{POOL_LABEL}={driver.pool}"
-    policies = [one for one in api.find("RotationPolicy") if one["metadata"]["name"] == driver.pool]
-    things = [*policies, driver.world.pool(), *api.find("NodeClaim", labelSelector=selector)]
+    policies = [
+        {"spec": one["spec"], "status": one["status"] | {"lastSyncAt": None}}
+        for one in api.find("RotationPolicy")
+        if one["metadata"]["name"] == driver.pool
+    ]
+    things = [driver.world.pool(), *api.find("NodeClaim", labelSelector=selector)]
     nodes = api.find("Node", labelSelector=selector)
     return [
+        *policies,
         *({"kept": one["metadata"]["name"], "as": _version(one)} for one in things),
         *(
             {

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest.mock import ANY
+
 from simulator.cluster.controllers.kubelets import READY_AFTER
 from tests.scenarios.driver import begin
 from tests.scenarios.manifests import Shape
@@ -47,7 +49,7 @@ def test_a_halt_shows_in_the_metrics_and_the_status_until_the_user_resumes() -> 
         assert 'first_deadline="20' in series
 
         stage.pause(120)
-        assert status() == halted
+        assert status() == halted | {"lastSyncAt": ANY}
         counts = normalized.counts(stage.metrics(), pool)
         assert (counts["verification_failed_total"], counts["completed_total success"]) == (1, 1)
         assert "completed_total failure" not in counts
