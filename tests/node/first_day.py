@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from hooks import names
 from hooks.protocol.disruption import parse_disruption
 from simulator.verdict.queries import anchors, is_ready
 from tests.e2e.api import Api
@@ -82,6 +83,11 @@ def generations(api: Api) -> list[int]:
     return [each["metadata"]["generation"] for each in api.find("RotationPolicy")]
 
 
+def protected_nodes(api: Api) -> list[str]:
+    nodes = [each["metadata"] for each in api.find("Node")]
+    return [each["name"] for each in nodes if names.DO_NOT_DISRUPT in each.get("annotations", {})]
+
+
 def purposes(api: Api) -> list[str]:
     return [each.purpose for each in parse_disruption(api.get("NodePool", POOL)).own]
 
@@ -135,6 +141,8 @@ def test_three_commands_a_rotation_and_the_removal(
     )
     assert "not " not in run("noderotation status").partition("POOL")[0]
 
+    # A successor is protected until it is verified. After an uninstall, only `sweep` would release it.
+    wait_until("the successor is released", lambda: not protected_nodes(api), PATIENCE)
     drifted = claims(api)
     api.patch("NodePool", POOL, {"spec": {"template": {"metadata": {"labels": {"new": "yes"}}}}})
     run("kubectl wait nodeclaims --all --for=condition=Drifted --timeout=2m")

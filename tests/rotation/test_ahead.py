@@ -44,6 +44,7 @@ from tests.forecast.dumps import (
     run,
     starts,
 )
+from tests.forecast.test_move_in_window import BOTH, database
 
 AHEAD = policy(rotateAhead=True)
 """Three rotations fit into each night, and two with the margin."""
@@ -324,6 +325,14 @@ def test_pods_that_can_never_be_evicted_get_one_last_chance_each(choice: str, ro
     assert starts(week(*world)) == rotated
     assert sync("50h59m", *world).step is Step.IDLE
     assert sync("74h", *world).annotations.get(names.LAST_CHANCE) == (rotated[:1] or None)
+
+
+@pytest.mark.parametrize("strategy", ["MoveFirst", "Surge"])
+def test_a_pod_that_a_move_may_evict_makes_no_drain_slow(strategy: str) -> None:
+    db = database(BOTH)
+    rules = policy(rotateAhead=True, strategy=strategy)
+    load = sync("2h", rules, pool(), *burst(6), db).examined["load/a"]
+    assert load.slow_drain == (strategy == "Surge")
 
 
 def test_pods_are_read_once_a_minute_and_only_if_they_can_matter() -> None:

@@ -287,7 +287,8 @@ def _explain_listed(disruption: Disruption, policy: Policy) -> tuple[str, str]:
     if any(map(blocks_drift, disruption.of_user)):
         return why, "Add these to its list:"
     setting = "" if policy.manage_budgets else f" and set manageBudgets: true in {policy.name}"
-    return why, f"Remove budgets from the manifest{setting}, or add these to its list:"
+    removal = f"Remove budgets from the manifest{setting} if you need none of its entries"
+    return why, f"{removal}, or add these to its list:"
 
 
 def refusal_message(message: str, *, is_by_rbac: bool) -> str:

@@ -222,6 +222,16 @@ def test_flex_types_stay_in_the_choice_if_they_have_enough_interfaces() -> None:
     assert "m7i-flex.2xlarge" in choice_with_flex("m7i-flex.4xlarge", 18, labelled=True)
 
 
+def test_flex_types_are_not_excluded_by_a_label_that_the_provider_lacks() -> None:
+    old = node_of("m5.large")
+    labels = {key: value for key, value in old.labels.items() if not key.endswith("-family")}
+    rules = rules_of(build(replace(old, labels=labels), small_pods(4, **{ENI: "1"})))
+    assert {each.key for each in rules} <= labels.keys() | {
+        names.HOSTNAME_LABEL,
+        names.NODEPOOL_LABEL,
+    }
+
+
 def test_a_node_with_too_few_interfaces_is_rejected_as_too_small() -> None:
     pods = small_pods(10, **{ENI: "1"})[4:]
     failure = first_fit_failure(pods, node_of("m5.xlarge"), Host(node_of("m5.large")))
