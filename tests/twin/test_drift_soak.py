@@ -116,7 +116,7 @@ def test_dead_pods_under_closed_pdbs_do_not_stop_the_rollback(deletes_pods: bool
     )
     assert len(run.bad_nodes) == 6
     assert results[0].output.count("kubectl delete pod -n web-") == 3
-    assert "Consolidation is not paused" in results[0].output
+    assert "Consolidation is not paused" not in results[0].output
     assert images(run) == ["first"] * 6
     assert all_pods_serve(run)
 
