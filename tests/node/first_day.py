@@ -141,7 +141,8 @@ def test_three_commands_a_rotation_and_the_removal(
     )
     assert "not " not in run("noderotation status").partition("POOL")[0]
 
-    # A successor is protected until it is verified. After an uninstall, only `sweep` would release it.
+    # A successor is protected until the cooldown ends. After an uninstall, only `sweep` would release it.
+    api.patch("RotationPolicy", "suggested", {"spec": {"surge": {"cooldownAfter": "30s"}}})
     wait_until("the successor is released", lambda: not protected_nodes(api), PATIENCE)
     drifted = claims(api)
     api.patch("NodePool", POOL, {"spec": {"template": {"metadata": {"labels": {"new": "yes"}}}}})
