@@ -63,6 +63,14 @@ class Reader:
             self.user.run(command)
         return len(commands)
 
+    def await_protection(self) -> None:
+        """Wait until `status` reports no NodePool as not protected, as the steps of `suggest` ask."""
+        wait_until(
+            "the disruption budgets",
+            lambda: "not protected" not in self.user.run("noderotation status"),
+            LONGEST,
+        )
+
     def verify_that_drift_waits_for_the_night(self, old: set[str]) -> None:
         """Wait until the ``old`` NodeClaims are Drifted, see that they stay, and then open the window."""
         self.user.run("kubectl wait nodeclaims --all --for=condition=Drifted --timeout=2m")
@@ -117,18 +125,20 @@ def reader(user: Shell, pools: list[World]) -> Iterator[Reader]:
 def test_the_production_guide(reader: Reader) -> None:
     old = reader.claims()
     summary = reader.follow(PRODUCTION, "1. Write a policy")
-    assert reader.run_steps(summary, "Required")
+    assert reader.run_steps(summary, "Required") == 0, "the hook server keeps the budgets"
     reader.follow(PRODUCTION, "3. Do a dry run")
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
     assert "OutsideWindow" in reader.follow(PRODUCTION, "4. Enable one NodePool")
     assert reader.run_steps(summary, "Optional") == 0, "nodes that never expire need no reserve"
+    reader.await_protection()
     reader.pools[0].amend_template(terminationGracePeriod="3h")
 
     summary = reader.user.run(
         f"noderotation suggest --timezone {zone_at(NOON)} 2>&1 >policies.yaml"
     )
-    assert reader.run_steps(summary, "Required")
+    assert reader.run_steps(summary, "Required") == 0
     reader.user.run("kubectl apply -f policies.yaml")
+    reader.await_protection()
     assert reader.run_steps(summary, "Optional") == 1
     reader.verify_that_drift_waits_for_the_night(old)
 

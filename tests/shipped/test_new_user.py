@@ -205,6 +205,7 @@ def sync_from_git(trial: Trial) -> None:
         if "noderotation" in key
     }
     in_git = {key: pool[key] for key in ("apiVersion", "kind", "spec")}
+    budgets = in_git["spec"]["disruption"].pop("budgets")
     for way in ("--server-side --force-conflicts --field-manager=gitops", "--server-side=false"):
         # Git gains an annotation, and loses its last one.
         for more in ({"annotations": {"team": "a"}}, {}):
@@ -213,6 +214,7 @@ def sync_from_git(trial: Trial) -> None:
                 trial.user.run(f"kubectl apply {way} -o json -f -", json.dumps(in_git))
             )
             assert ours.items() <= applied["metadata"]["annotations"].items(), (way, more)
+            assert applied["spec"]["disruption"]["budgets"] == budgets, (way, more)
         assert trial.user.run(f"kubectl diff {way} -f -", json.dumps(in_git)) == ""
     assert ANCHOR not in trial.user.run(
         "kubectl replace --dry-run=server -o json -f -", json.dumps(in_git)
@@ -308,6 +310,9 @@ def admit(user: Shell, block: str) -> None:
             case {"spec": spec}:
                 target = "nodepool/api" if spec.keys() & {"disruption", "template"} else POLICY
                 judge = f"kubectl patch {target} --dry-run=server --warnings-as-errors"
+                judge += " --type=merge --patch-file=/dev/stdin"
+            case {"metadata": _}:
+                judge = "kubectl patch serviceaccount/default --dry-run=server"
                 judge += " --type=merge --patch-file=/dev/stdin"
             case _:
                 judge = "helm template charts/noderotation -f -"
