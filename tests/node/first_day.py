@@ -156,7 +156,8 @@ def test_three_commands_a_rotation_and_the_removal(
         lambda: claims(api).isdisjoint(drifted),
         LEASE + 60 + PATIENCE,
     )
-    assert "noderotation is not running" in run("noderotation status").splitlines()[0]
+    _context, first, *_ = run("noderotation status").splitlines()
+    assert "noderotation is not running" in first
     run(sweep)
     assert api.get("NodePool", POOL)["spec"]["disruption"]["budgets"] == budgets
     wait_until("the app runs again", lambda: bool(hosts(api)), PATIENCE)
