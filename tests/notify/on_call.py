@@ -135,7 +135,7 @@ def returned(pinned_at: str = "06:00") -> Shift:
 
 
 @cache
-def halted(pinned_at: str) -> Shift:
+def halted(pinned_at: str, *, repairs_by_day: bool = True) -> Shift:
     """Two of three workloads fail on the new image at 02:00, after their old node is gone."""
 
     def fail(it: App) -> None:
@@ -146,9 +146,9 @@ def halted(pinned_at: str) -> Shift:
 
     apps = (service("web"), service("db", kind="StatefulSet"), service("api", 2))
     image = at(20 * MINUTE, set_image, image=BAD)
-    return shift(
-        *apps, image, at(2 * HOUR, fail), pin(pinned_at), until="07:30", scrapes=("02:55", "07:15")
-    )
+    like = with_spec(drift={**RECOMMENDED_SPEC["drift"], "repairOutsideWindows": repairs_by_day})
+    arrivals = (*apps, image, at(2 * HOUR, fail), pin(pinned_at))
+    return shift(*arrivals, until="07:30", like=like, scrapes=("02:55", "07:15"))
 
 
 @cache

@@ -57,7 +57,7 @@ def test_a_halt_asks_for_the_pin_and_not_for_a_resume() -> None:
 
 
 def test_an_hour_after_the_pin_the_next_step_is_the_rollback() -> None:
-    night = halted("06:00")
+    night = halted("06:00", repairs_by_day=False)
     event = night.night.run.messages("RotationHalted")[-1]
     for text in (
         night.status("07:15"),
@@ -67,11 +67,11 @@ def test_an_hour_after_the_pin_the_next_step_is_the_rollback() -> None:
     ):
         assert "Pin" not in text
         assert "Neither Karpenter" not in text
-        assert "noderotation rotate twin --image second --now" in text
+        assert "noderotation rotate --claim twin-" in text
 
 
 def test_the_plan_of_a_halted_nodepool_names_what_is_down_already() -> None:
-    plan = halted("06:00").run("plan", "07:15", "--next-window")
+    plan = halted("06:00", repairs_by_day=False).run("plan", "07:15", "--next-window")
     assert "Down now: StatefulSet db/db, Deployment web/web." in plan
 
 

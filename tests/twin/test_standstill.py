@@ -153,7 +153,9 @@ def test_a_workload_that_stays_down_pages_until_it_is_up(strategy: str, alert: s
 
 @pytest.mark.slow
 def test_a_node_that_waits_for_the_same_reason_causes_one_warning_a_day() -> None:
-    run = play(replace(cluster_of(app(catalogue.protected), IMAGE), duration=4 * DAY))
+    # A late sync would miss the time after each window in which WindowMissed is reported.
+    cluster = replace(cluster_of(app(catalogue.protected), IMAGE), duration=4 * DAY)
+    run = play(cluster, exact=True)
     events = [life[0] for life in run.lives("Event")]
     about_nodes = (e for e in events if e.obj["involvedObject"]["kind"] == "NodeClaim")
     days = [each.at.day for each in about_nodes if each.obj["type"] == "Warning"]

@@ -70,7 +70,7 @@ _TEXTS: Final[Mapping[Obstacle, tuple[str, str]]] = {
         f"Keep at most {_MAX_OF_USER} of them.",
     ),
     Obstacle.NOT_WRITTEN: (
-        "noderotation has not written its disruption budgets yet.",
+        "noderotation has not written or renewed its disruption budgets.",
         "If this lasts for more than a minute, check that the hook server and Metacontroller are running.",
     ),
 }

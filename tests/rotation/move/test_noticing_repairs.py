@@ -24,7 +24,6 @@ from tests.rotation.move.nights import (
 )
 from tests.rotation.move.test_ending_waits import LONG_LIVED, has_open_page, without_image
 from tests.scenarios.policies import stamp
-from tests.support.known_failures import KnownFailure, assert_no_problems
 from tests.twin import passing_faults as faults
 from tests.twin.apps import LARGE, App, annotated
 from tests.twin.clusters import DAY, HOUR, MINUTE, MONDAY, POOL, SECOND_POOL, Arrival
@@ -47,16 +46,13 @@ def test_a_few_ready_seconds_by_day_do_not_end_the_page_for_an_outage() -> None:
 
 
 @pytest.mark.slow
-@KnownFailure(
-    "A NodePool that only waits reads no Pod between its windows.", "The old node is left"
-).xfail
 def test_a_pod_that_runs_on_another_node_only_by_day_ends_the_wait() -> None:
     def scale(after: timedelta, replicas: int) -> Arrival:
         return Arrival("app", lambda it: it.change("Deployment", replicas=replicas), after)
 
     app = (service("app", cpu=LARGE), without_image("app", 30 * HOUR))
     run = night(*app, scale(34 * HOUR, 2), scale(42 * HOUR, 1), like=UNTIDY, until=53 * HOUR)
-    assert_no_problems(["The old node is left" for _ in remaining_old_nodes(run)])
+    assert not remaining_old_nodes(run)
 
 
 def test_a_look_for_a_repair_that_outlasts_the_window_moves_no_pod() -> None:

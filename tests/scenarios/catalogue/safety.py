@@ -116,7 +116,7 @@ def a_degraded_stateful_set_waits(stage: Stage) -> None:
     driver.govern()
     for claim in healthy:
         driver.ask_for(claim)
-    assert "only 2 of 3 Pods Ready" in driver.refused("WorkloadDegraded")
+    assert f"until Pod {down} is Ready" in driver.refused("WorkloadDegraded")
     stage.api.delete("Pod", down, NAMESPACE)
     driver.finish(healthy)
 
@@ -164,7 +164,7 @@ def every_new_node_is_drifted(stage: Stage) -> None:
     world, (claim,) = driver.world, driver.originals
     set_drifted(world, claim, drifted=True)
     # The successor must drift before it is ready, or a race would decide whether the old node is deleted.
-    world.register_after("60m")
+    world.register_after("20s")
     driver.govern(rotateDrifted=True)
     driver.launched()
     (successor,) = set(world.claims()) - {claim}
