@@ -51,6 +51,7 @@ STAYS_ON_THE_POOL = frozenset(
         f"{PREFIX}awaited",
         f"{PREFIX}shortages",
         f"{PREFIX}health-unknown",
+        f"{PREFIX}managed-budgets",
         VERIFYING,
         LAST_VERIFIED,
         f"{PREFIX}watched",

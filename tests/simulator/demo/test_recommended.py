@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from hooks.protocol.karpenter import parse_nodepool
 from hooks.protocol.policy import parse_policy
-from hooks.rotation.disruption.budgets import DRIFT_BUDGET
 from hooks.rotation.model.policy import Policy
 from noderotation.output.suggest.manifest import manifest_of
 from simulator.demo import manifests, schedule
@@ -44,7 +44,8 @@ def test_it_passes_with_the_recommended_set_up(ran: Ran) -> None:
     assert isinstance(parsed, Policy)
     assert settings_of(manifest_of(parsed)["spec"]) == RECOMMENDED_SPEC | {"surge": surge}
     assert (policy["maxAge"], pool["template"]["spec"]["expireAfter"]) == ("480h", "1152h")
-    assert DRIFT_BUDGET in pool["disruption"]["budgets"]
+    last = {one.kind: one.object for one in ran.changes}
+    assert parse_nodepool(last["NodePool"]).drift_is_held
 
 
 def test_a_night_without_faults_comes_before_the_way_back(ran: Ran) -> None:
