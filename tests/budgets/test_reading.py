@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import Any
 
 import pytest
 
@@ -43,7 +44,7 @@ def nodepool(**spec: object) -> Pool:
     return parse_nodepool(merged(pool(), stored))
 
 
-def managing(**spec: object) -> Policy:
+def managing(**spec: Any) -> Policy:
     parsed = parse_policy(policy(**{"rotateDrifted": True, "manageBudgets": True, **spec}))
     assert isinstance(parsed, Policy)
     return parsed
