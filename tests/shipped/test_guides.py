@@ -40,18 +40,24 @@ class Reader:
     def claims(self) -> set[str]:
         return {claim for pool in self.pools for claim in pool.claims()}
 
-    def follow(self, page: str, heading: str) -> str:
-        """Type the commands below a heading, with the user's own time zone, and return all their output."""
+    def follow(self, page: str, heading: str, warns_of: tuple[str, ...] = ()) -> str:
+        """Type the commands below a heading, with the user's own time zone, and return all their output.
+
+        If the commands run `doctor`, it must warn of the checks ``warns_of``, and pass all others.
+        """
         commands = "".join(blocks(page, "sh", heading)).replace("UTC", zone_at(NOON))
+        # A reader runs `doctor` in the next window, long after the first sync of the NodePool.
+        synced = "kubectl wait --for=create nodeinventory/api --timeout=3m"
         commands = commands.replace(
-            "noderotation doctor", "noderotation doctor -o json >doctor || :"
+            "noderotation doctor", f"{synced}; noderotation doctor -o json >doctor || :"
         )
         # The logs would come from a kubelet, and this cluster has none.
         commands = commands.replace("--tail=-1", "--tail=-1 || :")
         output = self.user.run(f"{{\n{commands}}} 2>&1")
         if "doctor" in commands:
             checks = json.loads(self.user.run("cat doctor"))["checks"]
-            assert {each["status"] for each in checks} == {"passed"}, checks
+            others = {(e["check"], e["status"]) for e in checks if e["status"] != "passed"}
+            assert others == {(check, "warning") for check in warns_of}, checks
         return output
 
     def run_steps(self, summary: str, need: str) -> int:
@@ -126,7 +132,7 @@ def test_the_production_guide(reader: Reader) -> None:
     old = reader.claims()
     summary = reader.follow(PRODUCTION, "1. Write a policy")
     assert reader.run_steps(summary, "Required") == 0, "the hook server keeps the budgets"
-    reader.follow(PRODUCTION, "3. Do a dry run")
+    reader.follow(PRODUCTION, "3. Do a dry run", warns_of=("protection",))
     assert reader.user.run("kubectl get rotpol -o jsonpath={..spec.dryRun}") == "true"
     assert "OutsideWindow" in reader.follow(PRODUCTION, "4. Enable one NodePool")
     assert reader.run_steps(summary, "Optional") == 0, "nodes that never expire need no reserve"

@@ -305,6 +305,8 @@ def admit(user: Shell, block: str) -> None:
                 judge = "mkdir -p doc; cat >doc/kustomization.yaml; kubectl kustomize doc"
             case {"kind": "Kustomization"}:
                 continue  # test_snippets.py
+            case [{"name": "RemovePodsViolatingNodeTaints"}]:
+                continue  # tests/e2e/test_descheduler.py
             case {"kind": _}:
                 judge = "kubectl apply --dry-run=server --validate=strict -f -"
             case {"spec": spec}:
