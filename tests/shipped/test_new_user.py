@@ -306,7 +306,7 @@ def admit(user: Shell, block: str) -> None:
             case {"kind": "Kustomization"}:
                 continue  # test_snippets.py
             case [{"name": "RemovePodsViolatingNodeTaints"}]:
-                continue  # tests/e2e/test_descheduler.py
+                continue  # tests/cli/test_doctor_descheduler.py
             case {"kind": _}:
                 judge = "kubectl apply --dry-run=server --validate=strict -f -"
             case {"spec": spec}:
